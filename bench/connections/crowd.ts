@@ -27,7 +27,7 @@ const overview: Tab = {}
 /** Tabs of the first ten pages. Further pages repeat them in the same order. */
 const tabs: readonly Tab[] = [
   ...Array<Tab>(7).fill(overview),
-  { stream: 'GET /log/events' },
+  { stream: 'GET /watches/admin/log' },
   { stream: 'POST /watches/store/changes' },
   { stream: 'POST /watches/locks/changes', list: 'POST /queries/locks/list' },
 ]
@@ -79,7 +79,7 @@ function openConnection(
 }
 
 function openPage(node: Node, { stream, list }: Tab): void {
-  openConnection(node)('GET /status/events')
+  openConnection(node)('GET /watches/admin/status')
   if (stream === undefined) return
   const read = list === undefined ? null : openConnection(node)
   let isWaiting = false

@@ -15,7 +15,7 @@ const nodes = urls.map((url) => {
 const putAtOnce = 64
 /** Requests of the page. */
 const requests = [
-  ['GET', '/status'],
+  ['GET', '/queries/admin/status'],
   ['POST', '/queries/jobs/list'],
   ['POST', '/queries/jobs/schedule'],
 ] as const

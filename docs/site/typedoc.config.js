@@ -10,6 +10,7 @@ const modules = [
   'core/ports',
   'core/contracts',
   'server',
+  'server/http',
   'server/systemd',
   'client',
   'client/base',

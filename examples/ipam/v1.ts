@@ -1,6 +1,7 @@
 // Version 1 of an IP address allocator: pools of addresses, and leases that expire unless their owner renews them.
 // A running group has applied these reducers, so this file must not change any more. v2.ts continues it.
 
+import type { StateOf } from '@quorate/core'
 import { type Context, declareEvents, defineMachine, type EffectOutcome, Table } from '@quorate/core'
 import { defineService, query } from '@quorate/server'
 import { z } from 'zod'
@@ -131,13 +132,18 @@ export async function notify(
   if (!response.ok) throw new Error(`${webhook} responded with ${response.status}`)
 }
 
+/** A function that names only the leases also fits later versions of the state. */
+type LeaseState = Pick<StateOf<typeof machine>, 'leases'>
+
 export const service = defineService({
   machine,
   commands: { allocate: 'client', renew: 'client', release: 'client', createPool: 'operator' },
   queries: {
-    leasesOf: query(name, ({ leases }, owner) => [...leases.where('owner', owner)].map(([, lease]) => lease)),
+    leasesOf: query(name, ({ leases }: LeaseState, owner) =>
+      [...leases.where('owner', owner)].map(([, lease]) => lease),
+    ),
   },
-  watches: { leases: (state) => state.leases },
+  watches: { leases: (state: LeaseState) => state.leases },
   events: 'reader',
   perform: { notify },
 })

@@ -2,8 +2,7 @@
 // all nodes have this program, the group runs v1.ts.
 
 import { defineMachine, Table } from '@quorate/core'
-import { defineService, query } from '@quorate/server'
-import { z } from 'zod'
+import { defineService } from '@quorate/server'
 import * as v1 from './v1.ts'
 
 const { definition } = v1.machine
@@ -43,23 +42,15 @@ export const machine = defineMachine({
   },
 })
 
+const { commands, queries } = v1.service.definition
+
 export const service = defineService({
+  ...v1.service.definition,
   machine,
   previous: v1.service,
-  commands: {
-    allocate: 'client',
-    renew: 'client',
-    release: 'client',
-    createPool: 'operator',
-    addRange: 'operator',
-  },
+  commands: { ...commands, addRange: 'operator' },
   queries: {
-    leasesOf: query(z.string(), ({ leases }, owner) =>
-      [...leases.where('owner', owner)].map(([, lease]) => lease),
-    ),
+    ...queries,
     pools: ({ pools }) => new Map([...pools].map(([name, { ranges }]) => [name, ranges])),
   },
-  watches: { leases: (state) => state.leases },
-  events: 'reader',
-  perform: { notify: v1.notify },
 })

@@ -28,7 +28,7 @@ const machine = defineMachine({
 export const service = defineService({
   machine,
   commands: { buy: 'client' },
-  setup: (_, node) =>
+  setup: (node) =>
     node.shareConfig({
       schema: settings,
       select: (state) => state.config,

@@ -90,13 +90,15 @@ export const seatService = ({ secret, charge }: Environment) =>
   defineService({
     machine,
     authenticate: (token) => authenticate(token, secret),
-    commands: { hold: 'client', buy: 'client' },
-    queries: { isFree: query(seatName, ({ seats }, seat) => !seats.has(seat)) },
+    commands: {
+      hold: { role: 'client', result: z.date().describe('When the hold expires') },
+      buy: { role: 'client', result: z.void() },
+    },
+    queries: { isFree: query(seatName, ({ seats }, seat) => !seats.has(seat), { result: z.boolean() }) },
     watches: {
       mine: ({ seats }, _, caller) =>
         [...seats.where('holder', caller.name)].map(([seat, { status }]) => ({ seat, status })),
     },
-    results: { hold: z.date().describe('When the hold expires'), buy: z.void(), isFree: z.boolean() },
     perform: { charge: (order, { signal }) => charge(order, signal) },
     concurrency: { charge: 4 },
   })

@@ -15,9 +15,26 @@ type Probe = readonly [path: string, line: string]
 const core = 'packages/core/src'
 const protocol = `${core}/protocol/round/probe.ts`
 
+const server = 'packages/server/src'
+const serverLayers = ['cli', 'node', 'admin', 'adapters', 'dispatch', 'service', 'access', 'overload']
+
+/** Returns an import from each layer of the server to each one above it, or below it. */
+const crossLayers = (direction: 'up' | 'down'): Probe[] =>
+  serverLayers.flatMap((from, place) =>
+    (direction === 'up' ? serverLayers.slice(0, place) : serverLayers.slice(place + 1)).flatMap(
+      (to): Probe[] => [
+        [`${server}/${from}/probe.ts`, `export type { X } from '../${to}/x.ts'`],
+        [`${server}/${from}/deep/probe.ts`, `import '../../${to}/deep/x.ts'`],
+      ],
+    ),
+  )
+
 /** Lines that must be reported, by the rule that they break. */
 const offences: Readonly<Record<string, readonly Probe[]>> = {
   'style/noRestrictedImports': [
+    ...crossLayers('up'),
+    [`${server}/dispatch/probe.ts`, "export type { X } from 'fastify'"],
+    [`${server}/dispatch/probe.ts`, "import '../index.ts'"],
     ['test/probe.ts', "import '../packages/core/src/ports/transport.ts'"],
     ['test/deep/er/probe.ts', "import '../../../packages/core/dist/index.js'"],
     ['bench/probe.ts', "import '../packages/core/src/index.ts'"],
@@ -73,6 +90,7 @@ const offences: Readonly<Record<string, readonly Probe[]>> = {
 }
 
 const innocent: readonly Probe[] = [
+  ...crossLayers('down'),
   ['packages/corosync-ffi/src/probe.ts', "import 'koffi'"],
   ['packages/storage/src/probe.ts', "import '@quorate/core/ports'"],
   [`${core}/replica/probe.ts`, "import '@quorate/lease'"],

@@ -52,13 +52,13 @@ export async function generateClientTypes(url: string): Promise<string> {
   const services = new Map<string, Record<string, string[]>>()
   for (const [path, methods] of Object.entries(paths)) {
     const [, kind = '', namespace, name] = /^\/(commands|queries|watches)\/(\w+)\/(\w+)$/.exec(path) ?? []
-    for (const { summary, requestBody, responses } of Object.values(methods)) {
+    for (const [method, { summary, requestBody, responses }] of Object.entries(methods)) {
       const [given, response] = [schemaOf(requestBody), schemaOf(responses['200'] ?? responses['201'])]
       // The operation's summary suffices, and the OpenAPI document describes the fields of its input.
       const input = given && omitDescriptions(given)
       const result = kind === 'commands' || kind === 'queries' ? response?.properties?.['result'] : response
-      const signature = `(input: ${input ? types.format(input) : 'undefined'}): ${result ? types.format(result) : 'undefined'}`
-      if (namespace === undefined) continue
+      const signature = `(${input ? `input: ${types.format(input)}` : 'input?: undefined'}): ${result ? types.format(result) : 'undefined'}`
+      if (namespace === undefined || method !== 'post') continue
       const service = services.get(namespace) ?? { commands: [], queries: [], watches: [] }
       services.set(namespace, service)
       service[kind]?.push(`${formatComment(summary, 4)}${name}${signature}`)

@@ -1,7 +1,7 @@
 // The meanings of the error codes that no type lists. errors.ts finds these codes in the sources, and fails if this file
 // lacks one or has one too many.
 
-/** Codes of `RequestError`, and of the other responses in packages/server/src/adapters/http/failures.ts. */
+/** Codes of `RequestError`, and of the other responses in packages/server/src/dispatch/failures.ts. */
 export const responseMeanings: Readonly<Record<string, string>> = {
   'result-compacted': 'The request was applied, but a compaction has dropped what its response needs.',
   'authenticate-failed':
@@ -74,6 +74,7 @@ export const responseMeanings: Readonly<Record<string, string>> = {
   unauthorized: 'The token is missing, unknown, revoked or expired.',
   undecided: 'The order of `force` has no outcome yet. Look at `quorate status` before you repeat it.',
   'unknown-token': 'The join token is unknown, expired or revoked.',
+  'unmanaged-cluster': '`quorate cluster` does not manage the corosync.conf of this node.',
   'version-too-new': 'The group has just switched to another version. Ask again.',
   'version-too-old': 'Only the next version of the service has this. Upgrade all nodes first.',
   'wrong-policy': '`quorate fenced`: only a group with the policy `votequorum` needs reports of fencing.',

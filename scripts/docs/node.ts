@@ -1,5 +1,6 @@
 // The references of the settings and the metrics, as a running node of `quorate serve` reports them.
 
+import { connect } from '@quorate/client'
 import type { Setting } from '@quorate/client'
 import { formatTable } from './markdown.ts'
 
@@ -9,7 +10,8 @@ const scopes = {
 }
 
 export async function describeSettings(url: string): Promise<string> {
-  const settings = (await (await fetch(`${url}/settings?stale=true`)).json()) as Setting[]
+  await using client = connect(url)
+const settings = await client.admin.query.settings({}, { stale: true })
   const sections = [false, true].flatMap((isAdvanced) =>
     Object.entries(scopes).flatMap(([scope, heading]) => [
       `## ${isAdvanced ? 'Advanced settings' : 'Settings'} ${heading}`,

@@ -26,7 +26,7 @@ async function openListedNode() {
 /** Returns the text of each page, by its path. */
 export async function generateReference(): Promise<Map<string, string>> {
   await using node = await openListedNode()
-  const { metrics } = node.service
+  const metrics = node.collectMetrics()
   const labelNames = (name: string): string[] =>
     Reflect.get(metrics.getSingleMetric(name) ?? {}, 'labelNames') ?? []
   const pages = {

@@ -133,7 +133,7 @@ test('if a service is killed, its sessions survive, and clients of other nodes s
 test('the limits of all nodes follow a change in the map of one node', async () => {
   await cluster.node(3).exec('corosync-cmapctl', ['-s', 'quorate.locks.ttlMsMin', 'u32', '9000'])
   const configured = async (): Promise<unknown> =>
-    (await ask(2, 'GET', '/settings/locks.ttlMsMin')).body.value
+    (await ask(2, 'POST', '/queries/admin/setting', { name: 'locks.ttlMsMin' })).body.result.value
   while ((await configured()) !== 9000) await sleep(50)
 })
 

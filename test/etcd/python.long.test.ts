@@ -2,7 +2,8 @@
 
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
-import { DevGroup, Tls } from '@quorate/server'
+import { DevGroup } from '@quorate/server'
+import { Tls } from '@quorate/server/internal'
 import { storeService } from '@quorate/store'
 import { suite } from 'uvu'
 import { is } from 'uvu/assert'

@@ -54,8 +54,8 @@ async function untilStatus(nodeid: number, holds: (status: Status) => boolean): 
   for (const endMs = performance.now() + hangLimitMs; ; await sleep(200)) {
     const { stdout } = await cluster
       .node(nodeid)
-      .exec('curl', ['--fail', '--silent', `127.0.0.1:${port}/status`])
-    if (stdout !== '' && holds(JSON.parse(stdout))) return JSON.parse(stdout)
+      .exec('curl', ['--fail', '--silent', `127.0.0.1:${port}/queries/admin/status`])
+    if (stdout !== '' && holds(JSON.parse(stdout).result)) return JSON.parse(stdout).result
     if (performance.now() > endMs) throw new Error(`${holds}\n${stdout}\n${log.slice(-20).join('\n')}`)
   }
 }

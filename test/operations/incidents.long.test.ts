@@ -89,7 +89,7 @@ async function assertAlerts(...expected: readonly string[]): Promise<void> {
 
 async function untilCalm(): Promise<void> {
   for (const nodeid of nodeids)
-    await until(/"message":"All nodes are ready"/, () => request(nodeid, '/status'))
+    await until(/"message":"All nodes are ready"/, () => request(nodeid, '/queries/admin/status'))
   calmMetrics = await scrape()
   for (const lines of logs.values()) lines.length = 0
 }
@@ -141,7 +141,7 @@ test('a blank node that joins', async () => {
   // The command would take too long to start. It prints this field.
   await until(
     /Node 3: This replica is catching up from entry \d+ to \d+, and has received .* from node [12]\. Wait/,
-    async () => JSON.parse(await request(1, '/status')).standing.message,
+    async () => JSON.parse(await request(1, '/queries/admin/status')).result.standing.message,
   )
   await cluster.unimpair()
   const transfer = /Node 3 has caught up: it received .* from node [12], \d+\.\d MiB in \d+ ms/

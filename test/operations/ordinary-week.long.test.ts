@@ -29,10 +29,10 @@ const jobClient = (nodeid: number): JobClient =>
   new JobClient({ urls: [`unix:${socketOf(nodeid)}`], ...timeouts })
 
 /** Asks a node, and waits until it answers. */
-async function get<T>(nodeid: number, path: string, method: 'GET' | 'POST' = 'GET'): Promise<T> {
+async function get<T>(nodeid: number, path: string): Promise<T> {
   const nodes = new Nodes([`unix:${socketOf(nodeid)}`], timeouts)
   try {
-    return resultOf(await nodes.ask(() => ({ method, path })))
+    return resultOf<{ result: T }>(await nodes.ask(() => ({ method: 'POST', path }))).result
   } finally {
     nodes.close()
   }
@@ -49,7 +49,7 @@ async function until(what: string, holds: () => boolean | Promise<boolean>): Pro
 }
 
 const untilStatus = (nodeid: number, what: string, holds: (status: Status) => boolean): Promise<void> =>
-  until(what, async () => holds(await get(nodeid, '/status')))
+  until(what, async () => holds(await get(nodeid, '/queries/admin/status')))
 
 const untilReady = (nodeid: number): Promise<void> =>
   untilStatus(nodeid, 'all are ready', ({ standing }) =>
@@ -111,7 +111,7 @@ test('three nodes start, and their leases follow the timeouts of Corosync', asyn
   })
   for (const { id } of cluster.nodes) start(id)
   await untilReady(2)
-  is((await get<Status>(2, '/status')).leaseMs, 27_075)
+  is((await get<Status>(2, '/queries/admin/status')).leaseMs, 27_075)
 })
 
 test('a dead host ends no work on the others, before and after a reload to a longer token timeout', async () => {
@@ -144,7 +144,7 @@ test('a dead host ends no work on the others, before and after a reload to a lon
   }
 
   const sessions = async () =>
-    (await get<{ result: Page<SessionInfo> }>(2, '/queries/locks/sessions', 'POST')).result.items.filter(
+    (await get<Page<SessionInfo>>(2, '/queries/locks/sessions')).items.filter(
       ({ requests }) => requests > 0,
     )
   const loseHost = async (): Promise<void> => {
@@ -156,7 +156,7 @@ test('a dead host ends no work on the others, before and after a reload to a lon
     await cluster.waitForRing([2, 3])
     for (const { code, stderr } of await Promise.all([late, saved]))
       equal([code, stderr.replaceAll(/^(quorate: )?Waiting for .*\n/gm, '')], [0, ''])
-    const { clusterTimeMs } = await get<Status>(2, '/status')
+    const { clusterTimeMs } = await get<Status>(2, '/queries/admin/status')
     await until('each session was renewed, or has ended', async () =>
       (await sessions()).every(({ expiresAtMs, ttlMs }) => expiresAtMs - ttlMs > clusterTimeMs),
     )

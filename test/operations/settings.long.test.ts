@@ -3,7 +3,7 @@
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Setting } from '@quorate/client'
-import { Nodes, resultOf } from '@quorate/client/base'
+import { type AdminClient, connect } from '@quorate/client'
 import { CorosyncCluster } from '@quorate/testkit'
 import { equal, is, match } from 'uvu/assert'
 import { temporaryFolder } from '../../scripts/temporary-folder.ts'
@@ -37,16 +37,13 @@ async function until(holds: () => boolean | Promise<boolean>, what: string): Pro
     if (performance.now() > endMs) throw new Error(`Not reached: ${what}\n${log.slice(-20).join('\n')}`)
 }
 
-async function ask<T>(nodeid: number, path: string): Promise<T> {
-  const nodes = new Nodes([urlOn(nodeid)], { responseTimeoutMs: hangLimitMs, deadlineMs: hangLimitMs })
-  try {
-    return resultOf(await nodes.ask(() => ({ method: 'GET', path })))
-  } finally {
-    nodes.close()
-  }
+async function ask<T>(nodeid: number, call: (query: AdminClient['query']) => Promise<T>): Promise<T> {
+  await using client = connect(urlOn(nodeid), { responseTimeoutMs: hangLimitMs, deadlineMs: hangLimitMs })
+  return await call(client.admin.query)
 }
 
-const show = (nodeid: number, name: string): Promise<Setting> => ask(nodeid, `/settings/${name}?stale=true`)
+const show = (nodeid: number, name: string): Promise<Setting> =>
+  ask(nodeid, ({ setting }) => setting({ name }, { stale: true }))
 
 const cmapctl = async (nodeid: number, ...args: string[]): Promise<string> =>
   (await cluster.node(nodeid).exec('corosync-cmapctl', args)).stdout
@@ -77,7 +74,7 @@ test('a new group begins with the values of corosync.conf', async () => {
   for (const nodeid of nodeids) startService(nodeid)
   await holds(ttl, 3_000)
   await holds(away, 0)
-  const all = await ask<Setting[]>(1, '/settings')
+  const all = await ask(1, ({ settings }) => settings({}))
   equal(
     all.filter(({ description }) => description === ''),
     [],
@@ -126,7 +123,7 @@ test('it still holds after Corosync has been restarted under a running service',
 test('a reload changes only the keys that have changed in the file, also after a restart of the service', async () => {
   await services.get(3)?.kill('SIGKILL')
   startService(3)
-  await ask(3, '/settings')
+  await ask(3, ({ settings }) => settings({}))
   cluster.configure((conf) => conf.set(`quorate.${jobs}`, 600))
   await cluster.node(1).reload()
   await holds(jobs, 600)
@@ -147,7 +144,7 @@ test('a change on a node without a majority is reported and dropped', async () =
   )
   await holds(ttl, 5_000, [3])
   await cluster.heal()
-  await ask(3, '/settings')
+  await ask(3, ({ settings }) => settings({}))
   await cmapctl(3, '-s', `quorate.${jobs}`, 'u32', '700')
   await holds(jobs, 700)
   await holds(ttl, 5_000)

@@ -1,4 +1,4 @@
-// The answers of `/status` on real daemons, while the network, a service and a daemon fail.
+// The answers of `/queries/admin/status` on real daemons, while the network, a service and a daemon fail.
 
 import type { ChildProcess } from 'node:child_process'
 import type { Status } from '@quorate/client'
@@ -22,8 +22,10 @@ function start(nodeid: number): void {
 async function until(nodeid: number, condition: (status: Status) => boolean): Promise<Status> {
   let status: Status | undefined
   await waitUntil(async () => {
-    const { stdout } = await cluster.node(nodeid).exec('curl', ['-s', 'http://127.0.0.1:8090/status'])
-    status = stdout === '' ? undefined : JSON.parse(stdout)
+    const { stdout } = await cluster
+      .node(nodeid)
+      .exec('curl', ['-s', 'http://127.0.0.1:8090/queries/admin/status'])
+    status = stdout === '' ? undefined : JSON.parse(stdout).result
     return status !== undefined && condition(status)
   })
   ok(status !== undefined && condition(status), `node ${nodeid}: ${JSON.stringify(status)}`)

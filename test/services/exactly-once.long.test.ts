@@ -6,7 +6,7 @@ import { createServer, type IncomingMessage, request, type ServerResponse } from
 import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { type Connection, connect } from '@quorate/client'
-import { listen } from '@quorate/server'
+import { listen } from '@quorate/server/internal'
 import { type ClusterNode, CorosyncCluster } from '@quorate/testkit'
 import { equal, is, ok } from 'uvu/assert'
 import { temporaryFolder } from '../../scripts/temporary-folder.ts'

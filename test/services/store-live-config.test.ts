@@ -40,7 +40,9 @@ test('liveConfig follows transactions, keeps the last valid value, and reports t
   await put({ 'app/limits/size': 'large' })
   await waitUntil(() => problems.length === 1)
   const headers = { authorization: `Bearer ${token}` }
-  await fetch(`${group.url(1)}/identities/app`, { method: 'DELETE', headers })
+  await group
+    .node(1)
+    .app.inject({ method: 'POST', url: '/commands/admin/revoke', headers, payload: { identity: 'app' } })
   await waitUntil(() => problems.length === 2)
   equal([problems.map(({ key }) => key), config.value.limits.size], [['app/limits/size', 'app'], 20])
 })

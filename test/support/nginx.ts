@@ -6,7 +6,7 @@ import { writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { listen } from '@quorate/server'
+import { listen } from '@quorate/server/internal'
 import { temporaryFolder } from '../../scripts/temporary-folder.ts'
 
 export const hasNginx = spawnSync('nginx', ['-v']).error === undefined

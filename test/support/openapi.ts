@@ -35,7 +35,7 @@ export interface Parts {
 
 export interface Route {
   readonly method: string
-  /** Path with gaps, such as `/drains/{nodeid}`. */
+  /** Path with gaps, such as `/keys/{*}`. */
   readonly template: string
   /** Schema of the `Parts`. */
   readonly schema: Schema
@@ -105,7 +105,6 @@ export interface Field {
 const samples: Readonly<Record<string, string>> = {
   cron: '0 2 * * *',
   timeZone: 'UTC',
-  path: '[]',
   publicKey: `${generateKeyPairSync('ec', { namedCurve: 'P-256' }).publicKey.export({ type: 'spki', format: 'pem' })}`,
   keyBase64: '/w==',
   leaseOwner: 'ann',
@@ -113,6 +112,7 @@ const samples: Readonly<Record<string, string>> = {
 }
 const formats: Readonly<Record<string, string>> = {
   'date-time': '2100-01-01T00:00:00Z',
+  ipv4: '10.0.0.9',
   uri: 'http://127.0.0.1:1/',
 }
 
@@ -135,7 +135,8 @@ export function sampleOf(schema: Schema, field: string, name: string): unknown {
   if (field === 'cursor') return ['1', '1.a'].find((cursor) => new RegExp(schema.pattern ?? '').test(cursor))
   if (schema.pattern === '^\\/') return `/${name}`
   if (schema.pattern?.startsWith('^-?[1-9]')) return '7'
-  if (field === 'sha256') return createHash('sha256').update(name).digest('hex')
+  const [, digits] = /^\^\[0-9a-f\]\{(\d+)\}/.exec(schema.pattern ?? '') ?? []
+  if (digits !== undefined) return createHash('sha256').update(name).digest('hex').slice(0, Number(digits))
   return samples[field] ?? formats[format] ?? (field === 'session' ? `ann:${name}` : name)
 }
 

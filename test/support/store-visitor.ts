@@ -77,7 +77,7 @@ export class Visitor {
   }
 
   async #timeoutError(node: number, healthy: boolean): Promise<Error> {
-    const found = await this.#fetch(node, '/status').then(
+    const found = await this.#fetch(node, '/queries/admin/status').then(
       (response) => response.text(),
       (error: Error) => `no answer (${(error.cause as Error | undefined)?.message ?? error.message})`,
     )

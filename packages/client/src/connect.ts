@@ -1,8 +1,9 @@
 // The typed client of any service that `defineService` has made. Its types come from the service's definition, and
 // nothing is generated.
 
+import type { AdminOperations } from './types.ts'
+import type { CommandOptions, Operations, ServiceCallsOptions } from './base/calls.ts'
 import {
-  type HoldOptions,
   type Page,
   type QueryOptions,
   ServiceCalls,
@@ -11,7 +12,6 @@ import {
   type StreamOptions,
   type WatchOptions,
 } from './base/calls.ts'
-import type { OnceOptions } from './base/exactly-once.ts'
 import { Nodes, type NodesOptions } from './base/nodes.ts'
 
 /** A result of `defineService`. Only the compiler has its property `types`. */
@@ -45,43 +45,58 @@ export interface ConnectOptions extends NodesOptions {
 }
 
 /**
- * A client of one service. Every call can throw a `ServiceError`. Its code is `unavailable` if no node has responded
+ * The operations of one service. Every call can throw a `ServiceError`. Its code is `unavailable` if no node has responded
  * within `deadlineMs`, and `bad-request` if the input does not fit its schema.
  */
-export interface Connection<Service extends TypedService> extends AsyncDisposable {
+export interface ServiceClient<Types extends Operations> {
   /**
    * One function for each exposed command. It repeats the command until a node responds, and the group applies it only
    * once. If it throws, the `outcome` of the error says whether the command may have been applied.
    *
    * Concurrent commands are applied in any order. To order two commands, await the first.
    */
-  readonly submit: Calls<TypesOf<Service>['commands'], OnceOptions & HoldOptions>
+  readonly submit: Calls<Types['commands'], CommandOptions>
   /** One function for each query. The response includes every command that was confirmed before the call. */
-  readonly query: Calls<TypesOf<Service>['queries'], QueryOptions>
+  readonly query: Calls<Types['queries'], QueryOptions>
   /** One function for each query that returns a page. It yields the items of all pages. */
-  readonly list: Lists<TypesOf<Service>['queries']>
+  readonly list: Lists<Types['queries']>
   /**
    * One function for each watch. For a table, it yields each entry and then each change. For another value, it yields
    * the value and then each new one. After a lost connection, it continues at any node without a gap, and never goes
    * back. Once it has started, it waits for a node without a timeout.
    */
-  readonly watch: Watches<TypesOf<Service>['watches']>
+  readonly watch: Watches<Types['watches']>
   /**
    * Yields the machine's events, from the start of the iteration on. It resumes like a watch.
    *
    * @throws {ServiceError} `too-old`, `superseded`: events were missed, and no node has them
    */
-  events(options?: StreamOptions): AsyncGenerator<TypesOf<Service>['event'], void>
+  events(options?: StreamOptions): AsyncGenerator<(Types & ServiceTypes)['event'], void>
   /** Returns whether the machine has rejected a command: with this code, or with any if none is given. */
-  isRejection<Code extends TypesOf<Service>['rejectionCode']>(
+  isRejection<Code extends (Types & ServiceTypes)['rejectionCode']>(
     error: unknown,
     code?: Code,
   ): error is ServiceRejection<Code>
+}
+
+/** The built-in service of each node: status, tokens, TLS, members, settings and the log. */
+export type AdminClient = ServiceClient<AdminOperations>
+
+/** The result of `connect`. */
+export interface Connection<Service extends TypedService>
+  extends ServiceClient<TypesOf<Service>>,
+    AsyncDisposable {
+  /** Returns the client of a part of `combineServices`. */
+  part<Name extends keyof PartsOf<Service> & string>(
+    name: Name,
+  ): ServiceClient<TypesOf<PartsOf<Service>[Name]>>
+  readonly admin: AdminClient
   /** Closes the connections. Calls and watches that are still open fail with `unavailable`. */
   close(): Promise<void>
 }
 
-type TypesOf<Service extends TypedService> = NonNullable<Service['types']>
+type TypesOf<Service> = Service extends TypedService ? NonNullable<Service['types']> : never
+type PartsOf<Service> = Service extends { readonly parts: infer Parts } ? Parts : unknown
 
 /** A command expires with the deadline. When a host dies, a group with a token of 10 s stalls for 22 s. */
 const defaultDeadlineMs = 30_000
@@ -106,9 +121,28 @@ export function connect<Service extends TypedService>(
   { namespace, ...options }: ConnectOptions = {},
 ): Connection<Service> {
   const nodes = new Nodes([urls].flat(), options, defaultDeadlineMs)
-  const calls = new ServiceCalls(nodes, namespace)
   const close = async (): Promise<void> => nodes.close()
-  const connection = {
+  return {
+    ...connectThrough<TypesOf<Service>>(nodes, namespace),
+    part: (name) => connectThrough(nodes, name),
+    admin: connectAdmin(nodes),
+    close,
+    [Symbol.asyncDispose]: close,
+  }
+}
+
+/** Like `connect(urls).admin`, through connections that the caller owns. */
+export const connectAdmin = (nodes: Nodes): AdminClient =>
+  connectThrough(nodes, 'admin', { isStateless: true })
+
+/** Like `connect`, through connections that the caller owns. */
+export function connectThrough<Types extends Operations>(
+  nodes: Nodes,
+  namespace: string | undefined,
+  options?: ServiceCallsOptions,
+): ServiceClient<Types> {
+  const calls = new ServiceCalls(nodes, namespace, options)
+  const client = {
     submit: byName(calls.submit.bind(calls)),
     query: byName(calls.query.bind(calls)),
     list: byName(calls.list.bind(calls)),
@@ -116,10 +150,8 @@ export function connect<Service extends TypedService>(
     events: calls.events.bind(calls),
     isRejection: (error: unknown, code?: string): error is ServiceRejection =>
       error instanceof ServiceRejection && error.code === (code ?? error.code),
-    close,
-    [Symbol.asyncDispose]: close,
   }
-  return connection as Connection<Service>
+  return client as ServiceClient<Types>
 }
 
 /** Returns an object that has a function for every name. Only the compiler knows which names the service has. */

@@ -5,7 +5,7 @@ import type { Identity, RowList } from './types.ts'
 /** The rights of an identity. */
 export type Permissions = Pick<Identity, 'role' | 'prefixes'>
 
-/** The first items that match a search below /machine. */
+/** The first items that match a search in the machine's state. */
 export interface MachineList<Item> extends Omit<RowList, 'items'> {
   readonly items: readonly Item[]
 }

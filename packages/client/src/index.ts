@@ -5,6 +5,7 @@
 export { type BackupOptions, downloadBackup } from './backup.ts'
 export {
   type Change,
+  type CommandOptions,
   type HoldOptions,
   type Page,
   type QueryOptions,
@@ -17,7 +18,14 @@ export type { ChangeOptions } from './base/conditions.ts'
 export { ServiceError } from './base/errors.ts'
 export type { OnceOptions } from './base/exactly-once.ts'
 export type { ClientOptions, Credentials, NodesOptions } from './base/nodes.ts'
-export { type Connection, type ConnectOptions, connect, type TypedService } from './connect.ts'
+export {
+  type AdminClient,
+  type Connection,
+  type ConnectOptions,
+  connect,
+  type ServiceClient,
+  type TypedService,
+} from './connect.ts'
 export type * from './derived-types.ts'
 export {
   JobClient,

@@ -2,6 +2,194 @@
 
 import type { Page } from './base/calls.ts'
 
+/** The operations of the service with the namespace `admin`. */
+export interface AdminOperations {
+  readonly commands: {
+    /** Adds a token to an identity, and creates the identity if it is new. Needs a proven identity. */
+    createToken(input: {
+      readonly identity: string
+      readonly sha256: string
+      readonly role?: 'reader' | 'client' | 'operator' | 'fencer' | undefined
+      readonly prefixes?:
+        | {
+            readonly locks?: readonly string[] | undefined
+            readonly keys?: readonly string[] | undefined
+            readonly jobs?: readonly string[] | undefined
+          }
+        | undefined
+      readonly ttlMs?: number | undefined
+    }): IdentityInfo
+    /** Revokes the tokens and certificates of an identity, and returns them. Needs a proven identity. */
+    revoke(input: { readonly identity: string; readonly id?: string | undefined }): IdentityInfo
+    /** Adds a token for one hour to the client's own identity. Needs a proven identity. */
+    createPageToken(input: { readonly sha256: string }): PageAccess
+    /** Creates a short-lived token through the operator's socket, or lets its holder renew it. */
+    delegate(input: {
+      readonly sha256: string
+      readonly role?: 'reader' | 'client' | 'operator' | 'fencer' | undefined
+      readonly prefixes?:
+        | {
+            readonly locks?: readonly string[] | undefined
+            readonly keys?: readonly string[] | undefined
+            readonly jobs?: readonly string[] | undefined
+          }
+        | undefined
+    }): Delegation
+    /** Revokes a delegation. */
+    endDelegation(input: { readonly sha256: string }): undefined
+    /** Creates a certificate authority unless the group has one. All nodes then offer TLS to the network. */
+    enableTls(input?: undefined): EnabledTls
+    /** Deletes the certificate authority. All nodes then listen as they did before it was created. */
+    disableTls(input?: undefined): undefined
+    /** Issues a client certificate, and creates its identity if it is new. Needs a proven identity. */
+    issueCertificate(input: {
+      readonly identity: string
+      readonly publicKey: string
+      readonly role?: 'reader' | 'client' | 'operator' | 'fencer' | undefined
+      readonly prefixes?:
+        | {
+            readonly locks?: readonly string[] | undefined
+            readonly keys?: readonly string[] | undefined
+            readonly jobs?: readonly string[] | undefined
+          }
+        | undefined
+      readonly ttlMs?: number | undefined
+    }): {
+      readonly name: string
+      /**
+       * A reader may read, a client may also change data, and an operator may do everything. A fencer may only
+       * report fenced nodes.
+       */
+      readonly role: 'reader' | 'client' | 'operator' | 'fencer'
+      /** `null` if the identity may use all names. */
+      readonly prefixes: Prefixes | null
+      readonly credentials: readonly CredentialInfo[]
+      /** The certificate in PEM. */
+      readonly cert: string
+    }
+    /** Drains a node until it is resumed: it takes no new work, and finishes what it does. */
+    drain(input: { readonly node: number }): DrainResponse
+    /** Resumes a node, so that it takes work again. */
+    resume(input: { readonly node: number }): DrainResponse
+    /** Changes a setting of the group, or of this node until its Corosync restarts. */
+    setSetting(input: {
+      readonly name: string
+      readonly node?: number | undefined
+      readonly value: number | boolean | string
+    }): Setting
+    /** Restores the default of a setting. */
+    unsetSetting(input: { readonly name: string; readonly node?: number | undefined }): Setting
+    /** Adds and removes voters. While new voters catch up, it is not done: then send it again. */
+    changeVoters(input: {
+      readonly add?: readonly number[] | undefined
+      readonly remove?: readonly number[] | undefined
+      readonly dryRun?: boolean | undefined
+    }): VotersResponse
+    /** Reports that a node was switched off or reset. A false report can lose confirmed changes. */
+    reportFenced(input: { readonly node: number; readonly atMs: number }): undefined
+    /** Continues without nodes that are lost for good. Only the operator's socket serves this. */
+    force(input: {
+      readonly missing?: readonly number[] | undefined
+      readonly voters?: readonly number[] | undefined
+      readonly logOf?: number | undefined
+      readonly split?: boolean | undefined
+    }): ForcedGroup
+  }
+  readonly queries: {
+    /** Describes the group as this node sees it, even without a majority. */
+    status(input?: undefined): Status
+    /** Returns `replica.status`: all that the replica of this node knows about itself. */
+    replica(input?: undefined): Readonly<Record<string, unknown>>
+    /** Returns the load of this node in each second of the last ten minutes, oldest first. */
+    load(input?: undefined): readonly Sample[]
+    /** Returns the last events of the group that this node has seen since it started, oldest first. */
+    timeline(input?: undefined): readonly GroupEvent[]
+    /** Returns the cluster time, the group's monotonic clock, for the header Quorate-Deadline. */
+    time(input?: undefined): {
+      /** Milliseconds of cluster time. */
+      readonly nowMs: number
+    }
+    /** Returns the name and the permissions of the client. */
+    identity(input?: undefined): Identity
+    /** Lists all identities with their tokens and certificates. Needs a proven identity. */
+    identities(input?: undefined): readonly IdentityInfo[]
+    /** Shows whether a node is draining, and what it still does. */
+    getDrain(input: { readonly node: number }): DrainResponse
+    /** Lists the settings of the group and of this node. */
+    settings(input: { readonly prefix?: string | undefined }): readonly Setting[]
+    /** Returns a setting. */
+    setting(input: { readonly name: string }): Setting
+    /** Returns the last commands, and other records of the log. */
+    log(input: {
+      readonly before?: number | undefined
+      readonly limit?: number | undefined
+      readonly service?: string | undefined
+      readonly text?: string | undefined
+      readonly renewals?: 'shown' | 'hidden' | undefined
+    }): LogPage
+    /** Returns a part of the state as it was after an entry. */
+    logState(input: {
+      readonly index: number
+      readonly path?: readonly string[] | undefined
+      readonly after?: string | undefined
+      readonly limit?: number | undefined
+    }): StatePart
+    /** Finds the entries that changed a part of the state. */
+    logChanges(input: {
+      readonly path?: readonly string[] | undefined
+      readonly before?: number | undefined
+      readonly limit?: number | undefined
+    }): ChangePage
+    /** Returns the fields of the state of each service, and the sizes of its tables. */
+    machine(input?: undefined): MachineShapes
+    /** Returns the state, a field of it, or a row of a table. */
+    value(input: {
+      readonly service?: string | undefined
+      readonly field?: string | undefined
+      readonly key?: string | undefined
+    }): {
+      /** JSON as in the log: a Date is `{ $date }`, for example, and long values are shortened. */
+      readonly value: unknown
+    }
+    /** Searches a table by key, or by an index. */
+    rows(input: {
+      readonly service?: string | undefined
+      readonly search?: string | undefined
+      readonly limit?: number | undefined
+      readonly table: string
+      readonly index?: string | undefined
+    }): RowList
+    /** Lists the timers that wait, the next one first. */
+    timers(input: {
+      readonly service?: string | undefined
+      readonly search?: string | undefined
+      readonly limit?: number | undefined
+    }): {
+      readonly items: readonly TimerInfo[]
+      /** True if the node has stopped early, so that further items may match. */
+      readonly isCut: boolean
+    }
+    /** Lists the effects that have not finished, with their attempts and last errors. */
+    effects(input: {
+      readonly service?: string | undefined
+      readonly search?: string | undefined
+      readonly limit?: number | undefined
+    }): {
+      readonly items: readonly EffectInfo[]
+      /** True if the node has stopped early, so that further items may match. */
+      readonly isCut: boolean
+    }
+  }
+  readonly watches: {
+    /** Reports the status immediately, and then each second. */
+    status(input?: undefined): Status
+    /** Reports the events that this node has kept, and then new ones. */
+    timeline(input?: undefined): TimelineUpdate
+    /** Reports the records of new entries. */
+    log(input?: undefined): LogUpdate
+  }
+}
+
 /** The operations of the service with the namespace `locks`. */
 export interface LocksOperations {
   readonly commands: {
@@ -101,7 +289,7 @@ export interface LocksOperations {
     /** Returns whether a fencing token belongs to a current holder. */
     validate(input: { readonly lock: string; readonly token: number }): boolean
     /** Returns whether an operator has paused all grants. */
-    isPaused(input: undefined): boolean
+    isPaused(input?: undefined): boolean
     /** Lists the actions of operators, the oldest first. */
     audit(input: { readonly cursor?: string | undefined; readonly limit?: number | undefined }): Page<{
       readonly number: number
@@ -219,7 +407,7 @@ export interface JobsOperations {
     /** Pauses or resumes a job. A paused job starts only by hand. */
     pause(input: { readonly job: string; readonly paused: boolean }): undefined
     /** Lets a group that was restored from a backup run jobs. */
-    resumeRestored(input: undefined): {
+    resumeRestored(input?: undefined): {
       /** False if the jobs were not on hold. */
       readonly resumed: boolean
     }
@@ -276,7 +464,7 @@ export interface JobsOperations {
       readonly limit?: number | undefined
     }): Schedule
     /** Counts the jobs in each state. A job can be in several. */
-    totals(input: undefined): JobTotals
+    totals(input?: undefined): JobTotals
   }
   readonly watches: {
     /** Reports the output of a run as it is written, and then its end. */
@@ -289,12 +477,78 @@ export interface JobsOperations {
         }
       | { readonly type: 'end'; readonly run: RunInfo }
     /** Reports the names of the jobs that have changed. After `null`, any job may have changed. */
-    changes(input: undefined): readonly string[] | null
+    changes(input?: undefined): readonly string[] | null
     /** Assigns runs to an application, and asks it to stop them. */
     attempts(input: {
       readonly handlers: readonly string[]
     }): { readonly type: 'run'; readonly run: HandlerRun } | { readonly type: 'stop'; readonly run: number }
   }
+}
+
+/** The operations of the service with the namespace `cluster`. */
+export interface ClusterOperations {
+  readonly commands: {
+    /** Registers a join token whose invitation root has written on this host. */
+    createToken(input: { readonly proof: string }): {
+      /** Names the token, also in the audit. */
+      readonly id: string
+    }
+    /** Revokes a join token of any host. A host that has joined with it stays in the cluster. */
+    revokeToken(input: { readonly id: string }): undefined
+    /** Binds a join token to a host, and gives that host Corosync's configuration and key. */
+    claimInvitation(input: { readonly proof: string; readonly secret: string }): {
+      /** Corosync's configuration and key, encrypted with the join token. */
+      readonly sealed: string
+    }
+    /** Adds a host that has a join token to the node list. */
+    join(input: {
+      readonly proof: string
+      readonly secret: string
+      readonly name: string
+      readonly addresses: readonly (string | string)[]
+    }):
+      | {
+          /** Node id of the new host. */
+          readonly node: number
+          /** Changes that the node list of the invitation may lack. */
+          readonly changes: {
+            readonly added: readonly {
+              readonly nodeid: number
+              readonly name: string
+              readonly addresses: readonly string[]
+            }[]
+            readonly removed: readonly number[]
+          }
+        }
+      | {
+          /** The event that must happen first. Then send the command again. */
+          readonly waitingFor: string
+        }
+    /** Drains a node, and takes its vote. It then stops, and leaves the node list. */
+    remove(input: { readonly node: number; readonly killJobs?: boolean | undefined }):
+      | {
+          /** The voters after the removal. */
+          readonly voters: readonly number[]
+        }
+      | {
+          /** The event that must happen first. Then send the command again. */
+          readonly waitingFor: string
+        }
+  }
+  readonly queries: {
+    /** Lists the join tokens of all hosts that are neither expired nor revoked. */
+    tokens(input?: undefined): readonly JoinTokenInfo[]
+    /** Returns the hosts that have joined and left, as this node knows them. Only for other nodes. */
+    roster(input: { readonly token: string }): {
+      readonly added: readonly {
+        readonly nodeid: number
+        readonly name: string
+        readonly addresses: readonly string[]
+      }[]
+      readonly removed: readonly number[]
+    }
+  }
+  readonly watches: {}
 }
 
 /** An attempt of a run that has started on a node. */
@@ -347,7 +601,7 @@ export interface CredentialInfo {
   readonly createdBy: string
 }
 
-/** The response of PUT /delegations/:sha256. */
+/** Where a delegation can be used. */
 export interface Delegation {
   /** HTTPS URLs of all nodes. Empty without TLS, and no token was then created. */
   readonly urls: readonly string[]
@@ -401,7 +655,7 @@ export interface Drain {
   readonly isLeading: boolean
 }
 
-/** The response of the routes below /drains. */
+/** A node and its drain. */
 export interface DrainResponse {
   readonly node: number
   /** `null` unless the node is draining. */
@@ -412,7 +666,7 @@ export interface DrainResponse {
 export interface EffectInfo {
   readonly key: string
   readonly name: string
-  /** JSON as in /log: a Date is `{ $date }`, for example, and long values are shortened. */
+  /** JSON as in the log: a Date is `{ $date }`, for example, and long values are shortened. */
   readonly input: unknown
   /** Labels that a node needs to perform the effect. */
   readonly labels: readonly string[]
@@ -424,6 +678,16 @@ export interface EffectInfo {
   readonly dueMs: number | null
   /** Why the last unsuccessful attempt has ended; `null` if there was none. */
   readonly lastError: string | null
+}
+
+/** How clients reach a node over TLS. */
+export interface EnabledTls {
+  /** The CA's certificate in PEM. */
+  readonly ca: string
+  /** URL of this node for other hosts; null if they cannot reach it. */
+  readonly url: string | null
+  /** Whether this node uses the certificate of --tls-cert instead. */
+  readonly hasOwnCertificate: boolean
 }
 
 /** A key or a subfolder. */
@@ -449,6 +713,16 @@ export type FolderItem =
       /** Number of its keys, including those in its subfolders. */
       readonly count: number
     }
+
+/** A group after it was forced. */
+export interface ForcedGroup {
+  /** False if the order has taken effect, but the group has no majority yet. */
+  readonly primary: boolean
+  readonly members: readonly { readonly nodeid: number; readonly pid: number }[]
+  readonly voters: { readonly policy: string; readonly nodeids: readonly number[] }
+  /** What asking the other nodes could not rule out. */
+  readonly warnings: readonly string[]
+}
 
 /** Something that has happened in the group, as one node has seen it. */
 export interface GroupEvent {
@@ -696,6 +970,20 @@ export interface JobTotals {
   readonly paused: number
 }
 
+/** A join token, without its secret. */
+export interface JoinTokenInfo {
+  /** Names the token, also in the audit. */
+  readonly id: string
+  /** Id of the node at which the token works. */
+  readonly inviter: number
+  /** In milliseconds since 1970. */
+  readonly expiresAtMs: number
+  /** True if a host has fetched Corosync's key with the token. */
+  readonly isUsed: boolean
+  /** Node id of that host; null until it is in the node list. */
+  readonly node: number | null
+}
+
 /**
  * The changes of one transaction have the same `revision`. `current` means that all changes up to this revision of
  * the store were reported, and no later one. So it never comes in the middle of a transaction.
@@ -781,7 +1069,7 @@ export interface LockInfo {
   readonly waiters: readonly RequestInfo[]
 }
 
-/** The response of /log. */
+/** The last records of the log. */
 export interface LogPage {
   /** Oldest entry that this node still has. */
   readonly first: number
@@ -814,6 +1102,18 @@ export interface LogRecord {
   readonly detail: unknown
 }
 
+/** The records of new entries. */
+export interface LogUpdate {
+  /** True at the start of each stream. Entries before it may have been missed. */
+  readonly isFirst: boolean
+  /** Number of entries that are left out before these records. */
+  readonly missed: number
+  /** True if the history has started over, so that indexes may repeat. */
+  readonly restarted: boolean
+  /** The newest first. */
+  readonly records: readonly LogRecord[]
+}
+
 /** A property at the top level of a machine's state. */
 export interface MachineField {
   readonly name: string
@@ -831,9 +1131,9 @@ export interface MachineShape {
   readonly fields: readonly MachineField[]
 }
 
-/** The response of /machine. */
+/** The fields of the state of each service. */
 export interface MachineShapes {
-  /** Whether the services are parts of a combined machine. A path in /log then starts with the service. */
+  /** Whether the services are parts of a combined machine. A path in `logState` then starts with the service. */
   readonly isCombined: boolean
   readonly services: readonly MachineShape[]
 }
@@ -888,7 +1188,7 @@ export interface NodeReport {
   readonly heardMs: number | null
 }
 
-/** The response of POST /page-tokens. */
+/** Where and how long a token opens the web page. */
 export interface PageAccess {
   /** URL of the web page; `null` if the node does not listen at a port. */
   readonly url: string | null
@@ -1136,10 +1436,7 @@ export interface Standing {
 export interface StateChange {
   readonly index: number
   readonly timeMs: number
-  /**
-   * Records of this entry whose input contains a name from the query parameter `path`. If there are none, all
-   * records of the entry.
-   */
+  /** Records of this entry whose input contains a name from `path`. If there are none, all records of the entry. */
   readonly records: readonly LogRecord[]
   /** Missing if the state had no such part. */
   readonly before?: unknown
@@ -1199,7 +1496,7 @@ export interface Status {
   readonly leaseMs: number
   /** Corosync's ring; `null` while Corosync is down here. */
   readonly ring: { readonly id: string; readonly nodeids: readonly number[] } | null
-  /** Oldest entry that /log still has. */
+  /** Oldest entry that the query `log` still has. */
   readonly first: number
   /** The voters, and all other nodes that this one lists or reaches, by node id. */
   readonly nodes: readonly NodeReport[]
@@ -1208,7 +1505,7 @@ export interface Status {
 /** An entry of a table. */
 export interface TableRow {
   readonly key: string
-  /** JSON as in /log: a Date is `{ $date }`, for example, and long values are shortened. */
+  /** JSON as in the log: a Date is `{ $date }`, for example, and long values are shortened. */
   readonly value: unknown
 }
 
@@ -1218,12 +1515,19 @@ export interface TaggedLock extends LockInfo {
   readonly tag: string
 }
 
+/** Events of one node, oldest first. */
+export interface TimelineUpdate {
+  /** True if these are all kept events, which replace those of an earlier stream. */
+  readonly isFirst: boolean
+  readonly events: readonly GroupEvent[]
+}
+
 /** A timer that waits for its time. */
 export interface TimerInfo {
   readonly key: string
   /** Name of the function that the timer calls. */
   readonly name: string
-  /** JSON as in /log: a Date is `{ $date }`, for example, and long values are shortened. */
+  /** JSON as in the log: a Date is `{ $date }`, for example, and long values are shortened. */
   readonly input: unknown
   /** Milliseconds since 1970; `null` while the next time of a cron expression is not known. */
   readonly dueMs: number | null
@@ -1231,7 +1535,7 @@ export interface TimerInfo {
   readonly cron: string | null
 }
 
-/** The response of POST /voters. All lists are ascending node ids. */
+/** A change of the voters. All lists are ascending node ids. */
 export interface VotersResponse {
   /** The voters before the change. */
   readonly from: readonly number[]

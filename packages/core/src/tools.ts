@@ -3,6 +3,7 @@
 export { type Command, commandsOf } from './machine/commands.ts'
 export { asBrief, asJson, asText } from './machine/show-values.ts'
 export { listIndexes } from './machine/tables/table.ts'
+export { seekEntries } from './machine/tables/table-cursors.ts'
 export { type Ballot, describeBallot } from './model/ballot.ts'
 export {
   endOf,

@@ -2,13 +2,13 @@
 
 import { defineMachine, Rejection } from '@quorate/core'
 import { z } from 'zod'
-import { allow } from './access/rules.ts'
-import { handleRejections } from './adapters/http/failures.ts'
+import { allow } from './adapters/http/access.ts'
 import { idempotencyHeaders } from './adapters/http/idempotency.ts'
-import { events, failures, hold, type Routes, stale, strict } from './adapters/http/schemas.ts'
-import { eventText } from './dispatch/event-streams.ts'
+import { failures, type Routes, stale } from './adapters/http/schemas.ts'
+import type { RouteHost } from './http.ts'
+import { defineService, operationsOf } from './index.ts'
 import { DevGroup, type DevOptions } from './node/dev-group.ts'
-import type { ServiceNode } from './service/service-node.ts'
+import { strict } from './service/schemas.ts'
 
 export const settings = z.object({ most: z.number().int().default(1_000) })
 
@@ -29,12 +29,9 @@ export const counter = defineMachine({
   },
 })
 
-type CounterNode = ServiceNode<typeof counter>
-
 const value = z.object({ value: z.number() })
 
-export async function counterRoutes(app: Routes, node: CounterNode): Promise<void> {
-  handleRejections(app, { 'too-high': 507 })
+export function counterRoutes(app: Routes, { run }: RouteHost<typeof counter>): void {
   app.post(
     '/value',
     {
@@ -46,72 +43,52 @@ export async function counterRoutes(app: Routes, node: CounterNode): Promise<voi
       },
       ...allow('client'),
     },
-    async (request) => ({ value: await node.submitFor(request).add(request.body.by) }),
+    async ({ body }, reply) => ({ value: await run(reply, ({ submit }) => submit.add(body.by)) }),
   )
   app.get(
     '/value',
     {
       schema: {
-        summary: 'Returns the counter. With holdMs, waits for a change if the counter is 0 or less',
-        querystring: stale.extend(hold.shape),
+        summary: 'Returns the counter',
+        querystring: stale,
         response: { 200: value, ...failures },
       },
       ...allow('reader'),
     },
-    async (request, reply) => {
-      await node.polls.hold(request, reply, request.query.holdMs, (signal) => untilCounted(node, signal))
-      return node.readMaybeStale(request.query.stale, (state) => ({ value: state.value }))
-    },
-  )
-  app.get(
-    '/changes',
-    {
-      schema: { summary: 'Reports each change', response: { 200: events, ...failures } },
-      ...allow('reader'),
-    },
-    (request, reply) => node.streams.send(request, reply, (wake) => changes(node, wake)),
+    (_, reply) => run(reply, (call) => call.read(({ value }) => ({ value }))),
   )
   app.get('/broken', { ...allow('operator') }, () => {
     throw new Error('secret')
   })
-  node.shareConfig({
-    schema: settings,
-    select: (state) => state.settings,
-    submit: (changes) => node.submit.configure(changes),
-  })
 }
 
-function untilCounted({ replica }: CounterNode, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    const stop = replica.subscribe(({ value }) => value, end)
-    function end(): void {
-      stop()
-      signal.removeEventListener('abort', end)
-      resolve()
-    }
-    if (signal.aborted || replica.state.value > 0) end()
-    else signal.addEventListener('abort', end)
-  })
-}
+const define = operationsOf<typeof counter>()
 
-function changes({ replica }: CounterNode, wake: () => void) {
-  let isNew = true
-  const change = (): void => {
-    isNew = true
-    wake()
-  }
-  const ends = [replica.subscribe(({ value }) => value, change), replica.on('primary', change)]
-  return {
-    next() {
-      const text = isNew ? eventText('value', { value: replica.state.value }) : ''
-      isNew = false
-      return text
-    },
-    close() {
-      for (const end of ends) end()
-    },
-  }
-}
+export const counterService = defineService({
+  machine: counter,
+  statuses: { 'too-high': 507 },
+  queries: {
+    counted: define.query({
+      summary: 'Waits until the counter is above 0',
+      role: 'reader',
+      waits: true,
+      input: z.void(),
+      result: value,
+      async run(_, call) {
+        await call.until(({ value }) => value > 0, Boolean)
+        return call.read((state) => state)
+      },
+    }),
+  },
+  watches: { changes: ({ value }) => ({ value }) },
+  routes: counterRoutes,
+  setup: (node) =>
+    node.shareConfig({
+      schema: settings,
+      select: (state) => state.settings,
+      submit: (changes) => node.submit.configure(changes),
+    }),
+})
 
 export type CounterGroup = DevGroup<typeof counter>
 
@@ -119,4 +96,4 @@ export type CounterGroup = DevGroup<typeof counter>
 export const patientLimits = { deadlineMs: 60_000 }
 
 export const openCounters = (options: DevOptions = {}): Promise<CounterGroup> =>
-  DevGroup.open({ machine: counter, routes: counterRoutes }, { log: null, limits: patientLimits, ...options })
+  DevGroup.open(counterService, { log: null, limits: patientLimits, ...options })

@@ -2,7 +2,8 @@
 
 import { join } from 'node:path'
 import { typedJson } from '@quorate/client/base'
-import { DevGroup, type DevOptions, openOperatorSocket } from '@quorate/server'
+import { DevGroup, type DevOptions } from '@quorate/server'
+import { openOperatorSocket } from '@quorate/server/internal'
 import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { temporaryFolder } from '../../../scripts/temporary-folder.ts'
@@ -109,7 +110,12 @@ test('the link of quorate page works at all nodes, and without a majority at its
   const statusAt = async (nodeid: number): Promise<number> => {
     const [url, token] = (await asRoot('page')).out.join().split('/#token=')
     is(url, nodes.url(1))
-    return (await fetch(`${nodes.url(nodeid)}/log`, { headers: { authorization: `Bearer ${token}` } })).status
+    return (
+      await fetch(`${nodes.url(nodeid)}/queries/admin/log`, {
+        method: 'POST',
+        headers: { authorization: `Bearer ${token}` },
+      })
+    ).status
   }
   is(await statusAt(3), 200)
   nodes.network.partition([[1], [2, 3]])

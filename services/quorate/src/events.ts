@@ -1,7 +1,6 @@
 // `quorate events`: what has happened in the group, as one of its nodes has seen it.
 
 import type { GroupEvent } from '@quorate/client'
-import { follow, resultOf } from '@quorate/client/base'
 import { type Command, InvalidArgumentError, plain } from '@quorate/server/command-line'
 import { addConnectionOptions, withClient } from './connection.ts'
 import type { Io } from './io.ts'
@@ -26,7 +25,9 @@ export function eventsCommand(cli: Command, io: Io): void {
         self,
         io,
         async (client) => {
-          for await (const event of isFollowing ? followEvents(client, io.signal) : await listEvents(client))
+          for await (const event of isFollowing
+            ? followEvents(client, io.signal)
+            : await client.admin.query.timeline())
             if (kinds.length === 0 || kinds.includes(event.kind))
               await io.out(json ? JSON.stringify(event) : formatEvent(event))
         },
@@ -41,16 +42,12 @@ function addKind(kind: string, earlier: readonly string[] = []): string[] {
   throw new InvalidArgumentError('It must be one word, such as ring.')
 }
 
-const listEvents = async ({ nodes }: GroupClient): Promise<GroupEvent[]> =>
-  resultOf(await nodes.ask(() => ({ method: 'GET', path: '/timeline' })))
-
-async function* followEvents({ nodes }: GroupClient, signal: AbortSignal): AsyncIterable<GroupEvent> {
+async function* followEvents({ admin }: GroupClient, signal: AbortSignal): AsyncIterable<GroupEvent> {
   let lastMs = 0
-  for await (const { event, data, isFirst } of follow<GroupEvent[]>(nodes, '/timeline/events', signal)) {
-    if (event !== 'events') continue
+  for await (const { events, isFirst } of admin.watch.timeline(undefined, { signal })) {
     // Each stream starts with all events that its node has kept.
-    yield* data.filter(({ timeMs }) => !isFirst || timeMs > lastMs)
-    lastMs = data.at(-1)?.timeMs ?? lastMs
+    yield* events.filter(({ timeMs }) => !isFirst || timeMs > lastMs)
+    lastMs = events.at(-1)?.timeMs ?? lastMs
   }
 }
 

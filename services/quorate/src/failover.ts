@@ -2,6 +2,7 @@
 // that runs for long gets a delegation: a short-lived token for the other nodes, with only the permissions that it needs.
 // The token stays in this process, and is sent only over TLS.
 
+import { prepareAdminCall, type SingleCall } from '@quorate/client/base'
 import type { Delegation, Permissions } from '@quorate/client'
 import { failureOf, Node, type NodeResponse, NoResponse, pause } from '@quorate/client/base'
 import { plain } from '@quorate/server/command-line'
@@ -59,7 +60,8 @@ export class Failover implements AsyncDisposable {
   /** Revokes the token. If no node responds soon, it expires instead. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.#stop.abort()
-    if (this.#others.length > 0) await this.#send('DELETE', undefined, AbortSignal.timeout(500))
+    const call = prepareAdminCall('commands', 'endDelegation', { sha256: hashToken(this.#token) })
+if (this.#others.length > 0) await this.#send(call, AbortSignal.timeout(500))
     for (const node of [this.#socket, ...this.#others]) node.close()
   }
 
@@ -72,13 +74,14 @@ export class Failover implements AsyncDisposable {
   /** Creates or renews the token. Returns the time until the next call, in milliseconds. */
   async #renew(): Promise<number> {
     const { role, prefixes } = this.#needs
-    const body = this.#delegation === null ? { role, prefixes: prefixes ?? undefined } : {}
-    const response = await this.#send('PUT', body, this.#stop.signal)
+    const permissions = this.#delegation === null ? { role, prefixes: prefixes ?? undefined } : {}
+    const call = prepareAdminCall('commands', 'delegate', { sha256: hashToken(this.#token), ...permissions })
+const response = await this.#send(call, this.#stop.signal)
     // The command itself reports an outage.
     if (response === null) return responseTimeoutMs
     const failure = failureOf(response)
     if (failure === null) {
-      const delegation = response.body as Delegation
+      const delegation = call.read(response)
       this.#use(delegation)
       // A response from another node is proof enough.
       if (response.node === this.#socket) await this.#probe(delegation)
@@ -100,8 +103,7 @@ export class Failover implements AsyncDisposable {
       return this.#warnOnce('That needs TLS on another node, at its own URL: see "quorate tls enable"')
     const { signal } = this.#stop
     const failure = await probeAny(peers, {
-      method: 'GET',
-      path: '/identity',
+      ...prepareAdminCall('queries', 'identity', undefined).request,
       responseTimeoutMs,
       signal,
       stays: true,
@@ -129,15 +131,13 @@ export class Failover implements AsyncDisposable {
 
   /** Asks each node once. Returns the first success, or a rejection by this host's node, or else `null`. */
   async #send(
-    method: 'PUT' | 'DELETE',
-    body: object | undefined,
+    { request }: SingleCall<unknown>,
     signal: AbortSignal,
   ): Promise<NodeResponse | null> {
-    const path = `/delegations/${hashToken(this.#token)}`
     // Only the socket can create a token.
     for (const node of [this.#socket, ...(this.#delegation === null ? [] : this.#others)]) {
       if (signal.aborted) break
-      const response = await node.attempt({ method, path, body, responseTimeoutMs, signal, stays: true })
+      const response = await node.attempt({ ...request, responseTimeoutMs, signal, stays: true })
       if (response instanceof NoResponse) continue
       if (response.status < 300 || (node === this.#socket && ![503, 504].includes(response.status)))
         return response

@@ -1,7 +1,7 @@
 // `quorate fenced`: tells the node on this host that another one was switched off. See docs/pacemaker.md.
 
 import { ServiceError } from '@quorate/client'
-import { pause, resultOf } from '@quorate/client/base'
+import { pause } from '@quorate/client/base'
 import { type Command, InvalidArgumentError } from '@quorate/server/command-line'
 import { addConnectionOptions, withClient } from './connection.ts'
 import type { Io } from './io.ts'
@@ -28,7 +28,7 @@ export function fencedCommand(cli: Command, io: Io): void {
     .addHelpText('after', notes)
     .action((given, { at: atMs = Date.now(), json }, self) =>
       withClient(GroupClient, self, io, async (client) => {
-        const node = Number(await findNode(client, given))
+        const node = await findNode(client, given)
         await report(client, { node, atMs }, io)
         await io.out(json ? JSON.stringify({ node }) : `Node ${node} counts as fenced`)
       }),
@@ -41,12 +41,11 @@ function parseTime(text: string): number {
   throw new InvalidArgumentError('It must be the seconds since 1970, as "date +%s" prints them.')
 }
 
-async function report({ nodes }: GroupClient, body: { node: number; atMs: number }, io: Io): Promise<void> {
+async function report({ admin }: GroupClient, body: { node: number; atMs: number }, io: Io): Promise<void> {
   const endMs = performance.now() + exclusionMsMax
   for (let attempt = 1; ; attempt++) {
     try {
-      resultOf(await nodes.ask(() => ({ method: 'POST', path: '/fenced', body })))
-      return
+      return await admin.submit.reportFenced(body)
     } catch (error) {
       if (!(error instanceof ServiceError && error.code === 'in-view') || performance.now() > endMs)
         throw error

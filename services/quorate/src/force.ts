@@ -1,7 +1,8 @@
 // `quorate force`: lets a group continue without nodes that are lost for good. It uses the operator socket of a node.
 
 import { pathToFileURL } from 'node:url'
-import { failureOf, Node, NoResponse } from '@quorate/client/base'
+import type { ForcedGroup } from '@quorate/client'
+import { failureOf, Node, NoResponse, prepareAdminCall } from '@quorate/client/base'
 import type { ForceOrder } from '@quorate/core'
 import {
   CliError,
@@ -57,15 +58,7 @@ export function forceCommand(cli: Command, io: Io): void {
     })
 }
 
-/** Response of `POST /force`. */
-interface Forced {
-  readonly warnings: readonly string[]
-  readonly primary: boolean
-  readonly members: readonly { readonly nodeid: number }[]
-  readonly voters: { readonly nodeids: readonly number[] }
-}
-
-function describe({ primary, members, voters }: Forced): string {
+function describe({ primary, members, voters }: ForcedGroup): string {
   const voting = voters.nodeids.join(', ')
   return primary
     ? `The group continues. Present nodes: ${members.map(({ nodeid }) => nodeid).join(', ')}; voters: ${voting}`
@@ -79,15 +72,10 @@ async function send(
   path: string,
   order: ForceOrder & { split: true | undefined },
   signal: AbortSignal,
-): Promise<Forced> {
+): Promise<ForcedGroup> {
   const node = new Node(`unix:${pathToFileURL(path).pathname}`)
-  const response = await node.attempt({
-    method: 'POST',
-    path: '/force',
-    body: order,
-    responseTimeoutMs,
-    signal,
-  })
+  const { request, read } = prepareAdminCall('commands', 'force', order)
+  const response = await node.attempt({ ...request, responseTimeoutMs, signal })
   node.close()
   signal.throwIfAborted()
   if (response instanceof NoResponse)
@@ -96,7 +84,7 @@ async function send(
     )
   const failure = failureOf(response)
   if (failure !== null) throw new CliError(1, explain(failure, path))
-  return response.body as Forced
+  return read(response)
 }
 
 interface Failure {

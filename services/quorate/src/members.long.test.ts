@@ -73,7 +73,7 @@ test('only an operator without prefixes may change the voters', async ({ nodes }
     const authorization = `Bearer ${await nodes.createToken(name, permissions)}`
     const request = {
       method: 'POST',
-      url: '/voters',
+      url: '/commands/admin/changeVoters',
       headers: { authorization },
       body: { remove: [3] },
     } as const

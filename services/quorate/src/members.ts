@@ -102,7 +102,7 @@ async function change(client: GroupClient, order: Order, io: Io): Promise<void> 
 
 async function findAll(client: GroupClient, given: readonly string[]): Promise<number[]> {
   const nodeids: number[] = []
-  for (const each of given) nodeids.push(Number(await findNode(client, each)))
+  for (const each of given) nodeids.push(await findNode(client, each))
   return nodeids
 }
 

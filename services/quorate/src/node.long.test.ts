@@ -74,7 +74,11 @@ test('the run of a job for every node waits until the node is resumed', async (c
 test('a run that waits for its lock does not delay a drain', async (context) => {
   const { client, nodes } = context
   const { service } = nodes.node(1)
-  const held = await lockHolder(service.part('locks'), 300_000)('busy', 'test', new AbortController().signal)
+  const held = await lockHolder(service.replica.part('locks'), 300_000)(
+    'busy',
+    'test',
+    new AbortController().signal,
+  )
   await client.put('locked', { command: 'true', lock: 'busy', whenLost: 'fail' })
   const [run = 0] = await client.run('locked')
   await until(() => service.state.locks.waiting === 1)

@@ -45,7 +45,7 @@ export function nodeCommands(cli: Command, io: Io): void {
         io,
         async (client) => {
           const endMs = performance.now() + timeoutMs
-          const first = await client.drain('PUT', await findNode(client, given))
+          const first = await client.admin.submit.drain({ node: await findNode(client, given) })
           await followDrain(client, first, { json, endMs }, io)
         },
         { role: 'reader', prefixes: null },
@@ -59,7 +59,7 @@ export function nodeCommands(cli: Command, io: Io): void {
     .option('--json', 'print the response as JSON')
     .action((given, { json }, self) =>
       withClient(GroupClient, self, io, async (client) => {
-        const response = await client.drain('DELETE', await findNode(client, given))
+        const response = await client.admin.submit.resume({ node: await findNode(client, given) })
         const outcome =
           response.drain === null ? 'is resumed' : 'is stopping, and takes work after its next start'
         await io.out(json ? JSON.stringify(response) : `Node ${response.node} ${outcome}`)
@@ -75,12 +75,12 @@ export function nodeCommands(cli: Command, io: Io): void {
  *
  * @throws {UsageError} no node has this host name, or several have it
  */
-export async function findNode(client: GroupClient, given: string | undefined): Promise<string> {
-  if (given !== undefined && /^[1-9]\d*$/.test(given)) return given
+export async function findNode(client: GroupClient, given: string | undefined): Promise<number> {
+  if (given !== undefined && /^[1-9]\d*$/.test(given)) return Number(given)
   const { nodes } = await client.status()
   const host = given ?? hostname()
   const [found, other] = nodes.filter(({ name }) => name === host)
-  if (found !== undefined && other === undefined) return `${found.node}`
+  if (found !== undefined && other === undefined) return found.node
   const choices = nodes.map(({ node, name }) => (name === null ? `${node}` : `${node} (${name})`))
   const problem = found === undefined ? 'No node runs' : 'Several nodes run'
   throw new UsageError(
@@ -117,7 +117,7 @@ async function followDrain(
     await pause(Math.min(lookMs, endMs - performance.now()), io.signal)
     io.signal.throwIfAborted()
     // The drain is recorded, so an outage of the group only prolongs the wait.
-    response = await client.drain('GET', `${node}`).catch((error) => {
+    response = await client.admin.query.getDrain({ node }).catch((error) => {
       if (error instanceof ServiceError && error.code === 'unavailable') return response
       throw error
     })

@@ -172,7 +172,9 @@ test('an edit survives the loss of the token', async ({ show }) => {
   await page.getByRole('treeitem', { name: 'token' }).click()
   await findValue(page).fill('new')
   const headers = { authorization: `Bearer ${second}` }
-  await fetch(`${group.url(1)}/identities/first`, { method: 'DELETE', headers })
+  await group
+    .node(1)
+    .app.inject({ method: 'POST', url: '/commands/admin/revoke', headers, payload: { identity: 'first' } })
   await page.getByLabel('Token', { exact: true }).fill(second)
   await page.keyboard.press('Enter')
   is(await findValue(page).textContent(), 'new')

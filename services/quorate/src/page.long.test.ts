@@ -1,7 +1,7 @@
 // The web page in a real browser, on three nodes of this process.
 
 import { hostname } from 'node:os'
-import { decodeValue, LockClient, type Status, StoreClient } from '@quorate/client'
+import { decodeValue, LockClient, StoreClient } from '@quorate/client'
 import { DevGroup } from '@quorate/server'
 import type { Route } from 'playwright-core'
 import { equal, is, match } from 'uvu/assert'
@@ -47,7 +47,7 @@ async function get({ group }: PageContext, key: string): Promise<string | Uint8A
 test('the overview shows the message of /status, and all nodes', async ({ group, show }) => {
   const page = await show('overview')
   await page.getByText('quorum', { exact: true }).waitFor()
-  const status = (await (await fetch(`${group.url(1)}/status`)).json()) as Status
+  const { status } = group.node(1).service
   is(await page.locator('.standing').textContent(), status.standing.message)
   const names = await page.locator('tbody th').allTextContents()
   equal(
@@ -470,7 +470,7 @@ test('an identity with prefixes is offered only what it may use, and none of its
     role: 'operator',
     prefixes: { keys: ['shop/'], jobs: ['shop/'] },
   })
-  const [store, jobs] = [group.node(1).service.part('store'), group.node(1).service.part('jobs')]
+  const [store, jobs] = [group.node(1).replica.part('store'), group.node(1).replica.part('jobs')]
   for (const name of ['shop/size', 'foreign']) {
     await putKey(store, name, '1')
     await jobs.submit.put({ name, spec: { command: 'true', every: '1h' }, condition: 'any', by: 'ann' })

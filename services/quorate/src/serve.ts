@@ -1,53 +1,39 @@
-// `quorate serve`: a node with all services, which share one replica.
-
-import { type CombinedMachine, combine } from '@quorate/core'
-import { jobService, jobs } from '@quorate/jobs'
+import { jobService } from '@quorate/jobs'
 import { lockHolder, lockService, locks } from '@quorate/locks'
-import { type Routes, type Service, type ServiceNode, serveCommand } from '@quorate/server'
+import { combineServices, serveCommand } from '@quorate/server'
 import type { Command } from '@quorate/server/command-line'
-import { store, storeService } from '@quorate/store'
-import { prefixKinds } from './access.ts'
-import { serveCluster } from './cluster/service.ts'
+import { storeService } from '@quorate/store'
+import { clusterService } from './cluster/service.ts'
 import { defaultPort } from './connection.ts'
 import { addJobOptions, type JobOptions, runnerOptions } from './job/serve-options.ts'
 import { version } from './version.ts'
 
-export type Services = CombinedMachine<{
-  readonly locks: typeof locks
-  readonly store: typeof store
-  readonly jobs: typeof jobs
-}>
-
-export async function routes(
-  app: Routes,
-  node: ServiceNode<Services>,
-  options: JobOptions & {
-    readonly dev?: true | undefined
-    readonly port?: number
-    readonly tlsCert?: string | undefined
-  },
-): Promise<void> {
-  const lockNode = node.part('locks')
-  await app.register(lockService.routes, lockNode)
-  await app.register(storeService.routes, node.part('store'))
-  const holdLock = lockHolder(lockNode)
-  await app.register(jobService({ ...runnerOptions(options), holdLock }).routes, node.part('jobs'))
-  serveCluster(app, node, {
-    port: options.port ?? defaultPort,
-    hasOwnCertificate: options.tlsCert !== undefined,
-  })
+interface ServeOptions extends JobOptions {
+  readonly dev?: true | undefined
+  readonly port?: number
+  readonly tlsCert?: string | undefined
 }
 
-export const service: Service<Services> = {
-  version,
-  prefixKinds,
-  machine: combine({
+export const createService = (options: ServeOptions) =>
+  combineServices({
     name: 'quorate',
     version: 1,
-    parts: { locks, store, jobs },
-  }),
-  routes: (app, node) => routes(app, node, { dev: true }),
-}
+    build: version,
+    parts: {
+      locks: lockService,
+      store: storeService,
+      jobs: jobService((node) => ({ ...runnerOptions(options), holdLock: lockHolder(node.findPart(locks)) })),
+      cluster: clusterService({
+        port: options.port ?? defaultPort,
+        hasOwnCertificate: options.tlsCert !== undefined,
+      }),
+    },
+  })
+
+/** The service with the options of `--dev`. */
+export const service = createService({ dev: true })
+
+export type Services = typeof service.machine
 
 /** Returns commands that can be pasted in this order. Those with a comment run until Ctrl-C. */
 export function examples(urls: readonly string[], token: string): readonly string[] {
@@ -64,8 +50,7 @@ export function examples(urls: readonly string[], token: string): readonly strin
 }
 
 export const serve: Command = serveCommand({
-  ...service,
-  routes,
+  service: createService,
   addOptions: addJobOptions,
   name: 'serve',
   description: 'Locks, elections, settings and scheduled jobs over HTTP, and a web page.',

@@ -1,9 +1,15 @@
 // The client of the commands that concern the whole group.
 
-import type { ClientOptions, DrainResponse, Status, VotersResponse } from '@quorate/client'
-import { Nodes, resultOf } from '@quorate/client/base'
+import type {
+  AdminClient,
+  ClientOptions,
+  ClusterOperations,
+  ServiceClient,
+  Status,
+  VotersResponse,
+} from '@quorate/client'
+import { connectAdmin, connectThrough, Nodes } from '@quorate/client/base'
 
-/** The body of POST /voters. */
 export interface VotersRequest {
   readonly add: readonly number[]
   readonly remove: readonly number[]
@@ -16,24 +22,21 @@ const changeMs = 30_000
 /** Asks about the group itself, and not about one of its services. */
 export class GroupClient {
   readonly nodes: Nodes
+  readonly admin: AdminClient
+  readonly cluster: ServiceClient<ClusterOperations>
 
   constructor({ urls, ...options }: ClientOptions) {
     this.nodes = new Nodes(urls, options)
+    this.admin = connectAdmin(this.nodes)
+    this.cluster = connectThrough(this.nodes, 'cluster', { isStateless: true })
   }
 
-  async status(): Promise<Status> {
-    return resultOf(await this.nodes.ask(() => ({ method: 'GET', path: '/status' })))
+  status(): Promise<Status> {
+    return this.admin.query.status()
   }
 
-  /** `PUT` drains a node, `DELETE` resumes it, and `GET` changes nothing. */
-  async drain(method: 'GET' | 'PUT' | 'DELETE', nodeid: string): Promise<DrainResponse> {
-    return resultOf(await this.nodes.ask(() => ({ method, path: `/drains/${nodeid}` })))
-  }
-
-  async changeVoters(body: VotersRequest): Promise<VotersResponse> {
-    return resultOf(
-      await this.nodes.ask(() => ({ method: 'POST', path: '/voters', body, responseTimeoutMs: changeMs })),
-    )
+  changeVoters(change: VotersRequest): Promise<VotersResponse> {
+    return this.admin.submit.changeVoters(change, { responseTimeoutMs: changeMs })
   }
 
   async close(): Promise<void> {

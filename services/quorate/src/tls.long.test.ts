@@ -64,7 +64,10 @@ test('`quorate` and curl use a client certificate until it is revoked', async ()
   const files = ['--ca', file('ca.pem'), '--cert', file('shop.crt'), '--key', file('shop.key')]
   const put = () => finish('kv', 'put', 'shop/size', '10', '--url', url, ...files)
   is((await put()).code, 0)
-  match(await shell(`curl --cacert ca.pem --cert shop.crt --key shop.key ${url}/identity`), '"name":"shop"')
+  match(
+    await shell(`curl --cacert ca.pem --cert shop.crt --key shop.key ${url}/queries/admin/identity`),
+    '"name":"shop"',
+  )
   await asOperator('token', 'revoke', 'shop')
   match((await put()).problems.join(), /^The certificate is unknown, or was revoked/)
 })

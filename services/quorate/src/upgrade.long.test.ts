@@ -2,30 +2,23 @@
 // nodes are replaced one after the other, while clients continue.
 
 import { LockClient, StoreClient } from '@quorate/client'
-import { combine, type Machine, MemoryNetwork } from '@quorate/core'
-import { lockService, locks } from '@quorate/locks'
-import { type OpenNode, openNode, type Service } from '@quorate/server'
-import { store, storeService } from '@quorate/store'
+import { type Machine, MemoryNetwork } from '@quorate/core'
+import { lockService } from '@quorate/locks'
+import { combineServices, type OpenNode, openNode, type Service } from '@quorate/server'
+import { storeService } from '@quorate/store'
 import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { timeouts } from './program.test-support.ts'
 
 const nodeids = [1, 2, 3]
 
-const old = combine({ name: 'all', version: 1, parts: { locks } })
-const oldService: Service<typeof old> = {
-  machine: old,
-  routes: async (app, node) => void (await app.register(lockService.routes, node.part('locks'))),
-}
-
-const upgraded = combine({ name: 'all', version: 2, previous: old, parts: { locks, store } })
-const newService: Service<typeof upgraded> = {
-  machine: upgraded,
-  async routes(app, node) {
-    await app.register(lockService.routes, node.part('locks'))
-    await app.register(storeService.routes, node.part('store'))
-  },
-}
+const oldService = combineServices({ name: 'all', version: 1, parts: { locks: lockService } })
+const newService = combineServices({
+  name: 'all',
+  version: 2,
+  previous: oldService,
+  parts: { locks: lockService, store: storeService },
+})
 
 test('a group gets a new service while clients use the old one', async () => {
   const network = new MemoryNetwork({ nodes: nodeids })

@@ -1,7 +1,7 @@
 // `npm start` runs the playground: three nodes with all services, a sample load and a guided tour, until Ctrl-C.
 
-import { interruption } from '@quorate/server'
 import { CliError, createCli, main, UsageError, wholeNumber } from '@quorate/server/command-line'
+import { interruption } from '@quorate/server/internal'
 import { openLog, openMemoryStage, Playground, type Stage, servePlayground } from '@quorate/server/playground'
 import { clusterUnavailable } from '@quorate/testkit'
 import { examples, service } from '../src/serve.ts'

@@ -239,7 +239,7 @@ export async function healthOf(id: number): Promise<string> {
 export const untilSecure = (id: number, credential = '--oauth2-bearer "$(cat app.token)"'): Promise<void> =>
   until(`TLS at node ${id}`, async () => {
     const { code } = await host(1).exec(
-      `curl -f --cacert ca.pem ${credential} https://10.0.0.${id}:8090/identity`,
+      `curl -f --cacert ca.pem ${credential} https://10.0.0.${id}:8090/queries/admin/identity`,
     )
     return code === 0
   })

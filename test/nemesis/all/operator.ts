@@ -1,8 +1,7 @@
 // An operator who works on the group during the faults: backups, drains, restarts and changes of the voters.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type DrainResponse, ServiceError, type VotersResponse } from '@quorate/client'
-import { Nodes, resultOf } from '@quorate/client/base'
+import { type AdminClient, connect, ServiceError } from '@quorate/client'
 import { instantMs, type Journal, type Nemesis, Random } from '@quorate/testkit'
 import type { ServiceProcess } from '../../support/service-process.ts'
 import { root } from '../store/clients.ts'
@@ -94,17 +93,19 @@ export class Operator {
 
   async #drain(node: number, url: string, lastsMs: number): Promise<void> {
     const { nemesis } = this.#options
-    const send = (method: 'PUT' | 'GET' | 'DELETE') =>
-      request<DrainResponse>(url, { method, path: `/drains/${node}` })
-    await nemesis.ask(`node ${node} to begin its drain`, () => send('PUT'))
+    await nemesis.ask(`node ${node} to begin its drain`, () =>
+      request(url, ({ submit }) => submit.drain({ node })),
+    )
     await nemesis.ask(`node ${node} to be drained`, async () => {
-      const { drain } = await send('GET')
+      const { drain } = await request(url, ({ query }) => query.getDrain({ node }))
       if (drain?.effects.length !== 0 || drain.isLeading)
         throw new Error(`Its drain is ${JSON.stringify(drain)}`)
       return true
     })
     await sleep(lastsMs)
-    await nemesis.ask(`node ${node} to be resumed`, () => send('DELETE'))
+    await nemesis.ask(`node ${node} to be resumed`, () =>
+      request(url, ({ submit }) => submit.resume({ node })),
+    )
   }
 
   async #restart(node: number): Promise<void> {
@@ -118,11 +119,7 @@ export class Operator {
   async #changeVoters(node: number, url: string, lastsMs: number): Promise<void> {
     const change = (how: 'add' | 'remove') =>
       this.#options.nemesis.ask(`the group to ${how} the voter ${node}`, async () => {
-        const response = await request<VotersResponse>(url, {
-          method: 'POST',
-          path: '/voters',
-          body: { [how]: [node] },
-        })
+        const response = await request(url, ({ submit }) => submit.changeVoters({ [how]: [node] }))
         if (!response.isDone) throw new Error(`The change is ${JSON.stringify(response)}`)
         return true
       })
@@ -132,16 +129,10 @@ export class Operator {
   }
 }
 
-type Request = ReturnType<Parameters<Nodes['ask']>[0]>
-
 /** A node gives up a request by itself before this time, in ms. So no request of a finished step is left in it. */
 const responseTimeoutMs = 30_000
 
-async function request<Result>(url: string, sent: Request): Promise<Result> {
-  const nodes = new Nodes([url], { responseTimeoutMs, deadlineMs: 1 })
-  try {
-    return resultOf(await nodes.ask(() => sent))
-  } finally {
-    nodes.close()
-  }
+async function request<Result>(url: string, call: (admin: AdminClient) => Promise<Result>): Promise<Result> {
+  await using client = connect(url, { responseTimeoutMs, deadlineMs: 1 })
+  return await call(client.admin)
 }

@@ -99,5 +99,5 @@ for (const event of ['connection', 'http2']) {
   )
   await once(server.listen(event === 'http2' ? `${path}-http2` : path), 'listening')
 }
-// Without an address, an attack on `PUT /tls` would open the port to the network.
+// Without an address, an attack on `enableTls` would open the port to the network.
 process.send?.({ url: await node.listen(0, '127.0.0.1'), path })

@@ -24,8 +24,8 @@ interface Target {
 
 /** Values for which the sample of the OpenAPI document would be refused, or would get only a short answer. */
 const adjustments: Readonly<Record<string, Parts>> = {
-  'GET /machine/rows': { query: { service: 'store', table: 'changes', limit: 200 } },
-  'GET /settings/{name}': { path: { name: 'http.deadlineMs' } },
+  'POST /queries/admin/rows': { body: { service: 'store', table: 'changes', limit: 200 } },
+  'POST /queries/admin/setting': { body: { name: 'http.deadlineMs' } },
   'POST /batch': {
     body: {
       calls: Array(128).fill({
@@ -47,8 +47,8 @@ function makeTarget({ method, template, schema, isBodyText, isRead }: Route, las
     const { maximum } = schema.properties?.[part]?.properties?.['limit'] ?? {}
     return maximum === undefined ? undefined : { [part]: { ...(sample[part] as object), limit: maximum } }
   }
-  const path = { ...sample.path, index: lastIndex }
-  const parts = { ...sample, path, ...withLimit('query'), ...withLimit('body'), ...adjustments[title] }
+  if (template.endsWith('/logState')) Object.assign(sample.body as object, { index: lastIndex })
+  const parts = { ...sample, ...withLimit('query'), ...withLimit('body'), ...adjustments[title] }
   const line = `${method} ${formatTarget(template, parts)} HTTP/1.1\r\n`
   if (parts.body === undefined) return { title, head: line, body: '' }
   const body = isBodyText ? `${parts.body}` : JSON.stringify(parts.body)
@@ -60,11 +60,19 @@ function makeTarget({ method, template, schema, isBodyText, isRead }: Route, las
 const strays: readonly Target[] = [
   { title: 'the web page', head: 'GET / HTTP/1.1\r\n', body: '' },
   { title: 'an unknown path', head: 'GET /nothing HTTP/1.1\r\n', body: '' },
-  { title: 'a wrong method', head: 'DELETE /status HTTP/1.1\r\n', body: '' },
+  { title: 'a wrong method', head: 'DELETE /queries/admin/status HTTP/1.1\r\n', body: '' },
   { title: 'a malformed path', head: 'GET /%ff HTTP/1.1\r\n', body: '' },
-  { title: 'an unknown token', head: 'GET /status HTTP/1.1\r\nauthorization: Bearer eve\r\n', body: '' },
+  {
+    title: 'an unknown token',
+    head: 'GET /queries/admin/status HTTP/1.1\r\nauthorization: Bearer eve\r\n',
+    body: '',
+  },
   { title: 'no HTTP', head: 'nonsense\r\n', body: '' },
-  { title: 'an unknown expectation', head: 'GET /status HTTP/1.1\r\nexpect: more\r\n', body: '' },
+  {
+    title: 'an unknown expectation',
+    head: 'GET /queries/admin/status HTTP/1.1\r\nexpect: more\r\n',
+    body: '',
+  },
   {
     title: 'a body in chunks of one byte',
     head: 'PUT /keys/small HTTP/1.1\r\ncontent-type: text/plain\r\ntransfer-encoding: chunked\r\n',
@@ -172,7 +180,7 @@ export class OverloadTest implements AsyncDisposable {
         front
       ]()
     for (const route of this.#routes) {
-      const { applied } = JSON.parse(await this.ask('GET', '/status/replica'))
+      const { applied } = JSON.parse(await this.ask('GET', '/queries/admin/replica')).result
       yield* listAttacks(makeTarget(route, applied))
     }
     yield* strays.flatMap(listAttacks)

@@ -26,7 +26,7 @@ function add(kind: string): Promise<string | null> {
 serve({
   async open(path: string) {
     node = await openNode(
-      { machine, routes: (app, each) => service.routes(app, each as never) },
+      { ...service, machine },
       {
         group: 'full',
         transport: cpgTransport(),

@@ -2,7 +2,7 @@
 
 import { errorOf, failureOf, resultOf, ServiceError } from './errors.ts'
 import { type FollowOptions, follow } from './event-stream.ts'
-import { askOnce, type OnceOptions } from './exactly-once.ts'
+import { askOnce, askRepeatedly, type OnceOptions } from './exactly-once.ts'
 import type { Node, NodeResponse } from './node.ts'
 import { type Nodes, pause, type Request, type RetryOptions } from './nodes.ts'
 import { type Codec, typedJson } from './values.ts'
@@ -20,7 +20,7 @@ export interface ServiceTypes {
 
 type AnyCalls = Readonly<Record<string, (input: unknown) => unknown>>
 type Kind = 'commands' | 'queries' | 'watches'
-type Operations = Pick<ServiceTypes, Kind>
+export type Operations = Pick<ServiceTypes, Kind>
 
 /** The input and the result of one function of `ServiceTypes`. */
 export type InputOf<Call> = Call extends (input: infer Input) => unknown ? Input : never
@@ -33,24 +33,29 @@ export interface Page<Item = unknown> {
   readonly cursor: string | null
 }
 
-/** The service has rejected a call. A rejected command has changed nothing. */
+/** The service has rejected a call. A rejected command has changed nothing, unless the `outcome` is `unknown`. */
 export class ServiceRejection<Code extends string = string> extends ServiceError {
   declare readonly code: Code
   /** The details that the reducer gave to its rejection. If they are an object, `details` has them, too. */
   readonly data: unknown
 
-  constructor(code: Code, message: string, data: unknown) {
-    super(code, message, { details: typeof data === 'object' ? { ...data } : {} })
+  constructor(code: Code, message: string, data: unknown, outcome: ServiceError['outcome'] = 'unapplied') {
+    super(code, message, { outcome, details: typeof data === 'object' ? { ...data } : {} })
     this.data = data
   }
 }
 
 export interface HoldOptions {
   /**
-   * How long an operation with `waits` may delay its response while there is no news, in milliseconds. At most 50,000.
+   * How long an operation with `waits` or `retry` may delay its response while there is no news, in milliseconds. At most 50,000.
    * Default: 0.
    */
   readonly holdMs?: number | undefined
+}
+
+export interface CommandOptions extends OnceOptions, HoldOptions {
+  /** Replaces the connection's `responseTimeoutMs`, for a command that takes long. */
+  readonly responseTimeoutMs?: number | undefined
 }
 
 export interface QueryOptions extends HoldOptions {
@@ -75,7 +80,7 @@ export interface WatchOptions<Input = unknown, Value = unknown> extends StreamOp
    */
   onStartOver?(): void
   /**
-   * Returns the input with which a watch of `operationsOf` continues after a lost connection. Default: the first input.
+   * Returns the input with which a watch with a feed continues after a lost connection. Default: the first input.
    * Watches of the state need none.
    *
    * @param last the value that was yielded last
@@ -101,26 +106,43 @@ interface Item {
  */
 const roundsMax = 5
 
+export interface ServiceCallsOptions {
+  /** Default: typed JSON. */
+  readonly codec?: Codec
+  /**
+   * True for a service such as `admin`, whose commands are all idempotent. Its calls get no idempotency key, and share no
+   * batch. So they need neither a majority nor the role `reader`, unless their operations do.
+   */
+  readonly isStateless?: boolean
+}
+
 export class ServiceCalls<Types extends Operations = Record<Kind, AnyCalls>> {
   readonly nodes: Nodes
   readonly #prefix: string
   readonly #codec: Codec
+  readonly #isStateless: boolean
 
   /** @param namespace as in `defineService` */
-  constructor(nodes: Nodes, namespace?: string, codec: Codec = typedJson) {
+  constructor(
+    nodes: Nodes,
+    namespace?: string,
+    { codec = typedJson, isStateless = false }: ServiceCallsOptions = {},
+  ) {
     this.nodes = nodes
     this.#prefix = namespace === undefined ? '' : `/${namespace}`
     this.#codec = codec
+    this.#isStateless = isStateless
   }
 
   /** Submits a command with an idempotency key, and repeats it until a node responds. */
   async submit<Name extends keyof Types['commands']>(
     name: Name,
     input: InputOf<Types['commands'][Name]>,
-    { holdMs = 0, ...options }: OnceOptions & HoldOptions = {},
+    { holdMs = 0, responseTimeoutMs = this.nodes.responseTimeoutMs, ...options }: CommandOptions = {},
   ): Promise<ResultOf<Types['commands'][Name]>> {
-    const request = { ...this.request('commands', name, input), holdMs, batchable: holdMs === 0 }
-    return this.read(await askOnce(this.nodes, request, options))
+    const batchable = holdMs === 0 && !this.#isStateless
+    const request = { ...this.request('commands', name, input), holdMs, responseTimeoutMs, batchable }
+    return this.read(await (this.#isStateless ? askRepeatedly : askOnce)(this.nodes, request, options))
   }
 
   async query<Name extends keyof Types['queries']>(
@@ -130,7 +152,7 @@ export class ServiceCalls<Types extends Operations = Record<Kind, AnyCalls>> {
   ): Promise<ResultOf<Types['queries'][Name]>> {
     const { path, ...rest } = this.request('queries', name, input)
     // A stale query must not wait in a batch for calls that need a majority.
-    const batchable = !stale && holdMs === 0
+    const batchable = !stale && holdMs === 0 && !this.#isStateless
     const request = { ...rest, path: stale ? `${path}?stale=true` : path, holdMs, batchable }
     return this.read(await this.nodes.ask(() => request, retry))
   }
@@ -160,7 +182,7 @@ export class ServiceCalls<Types extends Operations = Record<Kind, AnyCalls>> {
   }
 
   /**
-   * Follows a watch of `operationsOf`, and names the node of each value. The value is `null` after a stream that was
+   * Follows a watch with a feed, and names the node of each value. The value is `null` after a stream that was
    * silent until it closed, because a proxy may have held its values back.
    *
    * @param input returns the input for each attempt to open a stream
@@ -203,7 +225,7 @@ export class ServiceCalls<Types extends Operations = Record<Kind, AnyCalls>> {
           yield* noteKeys(all, known)
         }
       } catch (error) {
-        // A watch of `operationsOf` has no position to drop, so the same request would fail again.
+        // A watch with a feed has no position to drop, so the same request would fail again.
         const hasPosition = !isFirst && last?.name !== 'item'
         if (!isGap(error) || (error.code === 'too-old' && !hasPosition)) throw error
         onStartOver?.()
@@ -236,7 +258,12 @@ export class ServiceCalls<Types extends Operations = Record<Kind, AnyCalls>> {
     if (failure === null)
       return this.#codec.decode(resultOf<{ readonly result?: unknown }>(response).result) as Result
     if (!('data' in failure)) throw errorOf(response)
-    throw new ServiceRejection(failure.code, failure.message, this.#codec.decode(failure['data']))
+    throw new ServiceRejection(
+      failure.code,
+      failure.message,
+      this.#codec.decode(failure['data']),
+      errorOf(response).outcome,
+    )
   }
 
   /**
@@ -271,7 +298,7 @@ export class ServiceCalls<Types extends Operations = Record<Kind, AnyCalls>> {
           if (event === 'failed') throw failedStream(data)
           if (event === 'position') position = id
           else if (event !== 'missed') items.push({ name: event, data: this.#codec.decode(data) })
-          // A watch of `operationsOf` has no positions, so each of its items stands alone.
+          // A watch with a feed has no positions, so each of its items stands alone.
           if (event === 'position' || event === 'item') yield items.splice(0)
         }
       } catch (error) {

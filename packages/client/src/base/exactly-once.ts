@@ -3,10 +3,11 @@
 // and rejects copies that come later (R10.8 of docs/protocol.md).
 
 import { rejectField } from './encode.ts'
-import { errorOf, failureOf, hasResult, resultOf, ServiceError } from './errors.ts'
+import { errorOf, failureOf, hasResult, ServiceError } from './errors.ts'
 import type { NodeResponse } from './node.ts'
 import type { Nodes, Request, RetryOptions } from './nodes.ts'
 import { randomId } from './random-id.ts'
+import { prepareAdminCall } from './single-calls.ts'
 
 export interface OnceOptions {
   /** Aborts the attempts. The call then throws the signal's reason, and the command may still be applied. */
@@ -26,7 +27,7 @@ export interface OnceOptions {
 const commandTtlMs = { least: 10_000, most: 600_000 }
 
 /**
- * Sends a request until a response says what became of its command. The route must use `ServiceNode.submitFor`.
+ * Sends a request until a response says what became of its command.
  *
  * @throws {ServiceError} `unavailable`: no node could respond; or a node has rejected the request, and the group may
  * have applied an earlier copy. The outcome is then `unknown`
@@ -36,7 +37,7 @@ export async function askOnce(
   request: Request,
   { signal, idempotencyKey }: OnceOptions = {},
 ): Promise<NodeResponse> {
-  const retry = { signal, untilMs: performance.now() + nodes.deadlineMs }
+  const retry = { signal, untilMs: performance.now() + (request.holdMs ?? 0) + nodes.deadlineMs }
   if (idempotencyKey !== undefined) {
     if (typeof idempotencyKey !== 'string' || !/^[!-~]{1,255}$/.test(idempotencyKey))
       rejectField('idempotencyKey', 'have 1 to 255 ASCII characters without spaces', idempotencyKey)
@@ -49,7 +50,7 @@ export async function askOnce(
   const sendAsNew = async (): Promise<Sent> => {
     const aheadMs = await clusterTimeAheadMs(nodes, retry)
     const leftMs = Math.min(
-      Math.max(retry.untilMs - performance.now(), commandTtlMs.least),
+      Math.max(retry.untilMs - performance.now(), (request.holdMs ?? 0) + commandTtlMs.least),
       commandTtlMs.most,
     )
     const deadline = `${Math.ceil(performance.now() + aheadMs + leftMs)}`
@@ -61,6 +62,13 @@ export async function askOnce(
   readings.delete(nodes)
   return settle(await sendAsNew())
 }
+
+/** Like `askOnce`, for a command that does no harm if it is applied twice. */
+export const askRepeatedly = async (
+  nodes: Nodes,
+  request: Request,
+  { signal }: OnceOptions,
+): Promise<NodeResponse> => settle(await send(nodes, request, {}, { signal }))
 
 /** Keys start with the time. So the group adds them at the end of its sorted table, which is twice as fast. */
 const generateKey = (): string => Date.now().toString(36) + randomId()
@@ -116,11 +124,12 @@ const readingMs = 60_000
 async function clusterTimeAheadMs(nodes: Nodes, retry: RetryOptions): Promise<number> {
   const known = readings.get(nodes)
   if (known !== undefined && performance.now() - known.atMs < readingMs) return known.aheadMs
+  const { request, read } = prepareAdminCall('queries', 'time', undefined)
   const response = await nodes
-    .ask(() => ({ method: 'GET', path: '/time', stays: true, batchable: true }), retry)
+    .ask(() => ({ ...request, stays: true, batchable: true }), retry)
     .catch(rethrowAs('unapplied'))
   const atMs = performance.now()
-  const aheadMs = resultOf<{ readonly nowMs: number }>(response).nowMs - atMs
+  const aheadMs = read(response).nowMs - atMs
   readings.set(nodes, { aheadMs, atMs })
   return aheadMs
 }

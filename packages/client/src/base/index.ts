@@ -2,6 +2,7 @@
 
 export { TransientMap } from '@quorate/lease'
 export { describeApplication } from '#transport'
+export { connectAdmin, connectThrough } from '../connect.ts'
 export { batchLimits, type CallResponse } from './batches.ts'
 export { type InputOf, type ResultOf, ServiceCalls } from './calls.ts'
 export { orNull } from './conditions.ts'
@@ -18,6 +19,7 @@ export { longWaitMs, Nodes, pause, type Request, type RetryOptions } from './nod
 export { randomId } from './random-id.ts'
 export { readAhead } from './read-ahead.ts'
 export { isRenewal } from './renewals.ts'
+export { prepareAdminCall, prepareCallsOf, type SingleCall } from './single-calls.ts'
 export { formatBytes, parseSize } from './sizes.ts'
 export { NoResponse } from './transport.ts'
 export { type Codec, fromPlainForm, plainJson, typedJson } from './values.ts'

@@ -1,17 +1,20 @@
 // A node that is cut off sees all others as missing. Only the majority knows how the group really is.
 
 import type { Status } from '../types.ts'
-import type { NodeResponse } from './node.ts'
+import { hasResult } from './errors.ts'
+import type { Node } from './node.ts'
 import type { Nodes } from './nodes.ts'
+import { prepareAdminCall } from './single-calls.ts'
 import { NoResponse } from './transport.ts'
 
-/** Asks all other nodes for `GET /status`. Returns the response of one that is part of a majority, or `null`. */
-export async function askMajority(nodes: Nodes): Promise<NodeResponse | null> {
+/** Asks all other nodes for their status. Returns one that is part of a majority, or `null`. */
+export async function askMajority(
+  nodes: Nodes,
+): Promise<{ readonly node: Node; readonly status: Status } | null> {
+  const { request, read } = prepareAdminCall('queries', 'status', undefined)
   const others = nodes.all.filter((node) => node !== nodes.current)
-  const responses = await Promise.all(
-    others.map((node) => nodes.attempt(node, { method: 'GET', path: '/status' })),
-  )
-  const hasQuorum = (response: NodeResponse | NoResponse): response is NodeResponse =>
-    !(response instanceof NoResponse) && (response.body as Partial<Status> | null)?.quorum === true
-  return responses.find(hasQuorum) ?? null
+  for (const response of await Promise.all(others.map((node) => nodes.attempt(node, request))))
+    if (!(response instanceof NoResponse) && hasResult(response) && read(response)?.quorum)
+      return { node: response.node, status: read(response) }
+  return null
 }

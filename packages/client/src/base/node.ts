@@ -37,7 +37,7 @@ export interface NodeRequest {
   readonly responseTimeoutMs: number
   /** Whether the attempt continues when the client switches to another node. */
   readonly stays?: boolean | undefined
-  /** Whether it may share a request with others. Only commands, queries and `GET /time` can. */
+  /** Whether it may share a request with others. Only commands and queries can. */
   readonly batchable?: boolean | undefined
   readonly signal?: AbortSignal | undefined
 }

@@ -1,5 +1,6 @@
 // Requests for locks, and the lock that a session holds once its request is granted.
 
+import { ServiceRejection } from '../base/calls.ts'
 import { type HeldLease, Lease } from '@quorate/lease'
 import { checkDuration } from '../base/encode.ts'
 import { ServiceError } from '../base/errors.ts'
@@ -83,7 +84,10 @@ export async function acquire(
     response = await commands.send('acquire', fields, hold)
     isAccepted = true
     while (response.status === 'waiting') response = await commands.status(id, hold)
-  } catch (error) {
+  } catch (thrown) {
+    // The node reports a deadlock after a command that has only counted the work of its search.
+    const isDeadlock = thrown instanceof ServiceRejection && thrown.code === 'deadlock'
+    const error = isDeadlock ? new ServiceRejection(thrown.code, thrown.message, thrown.data) : thrown
     // A rejected request need not be withdrawn, unless a node may still apply an earlier attempt of it. That is
     // possible if a command got no response, which increases `generation`.
     const isRefused = !isAccepted && error instanceof ServiceError && error.outcome === 'unapplied'

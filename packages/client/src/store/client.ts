@@ -38,7 +38,7 @@ export class StoreClient implements AsyncDisposable {
   constructor({ urls, ...options }: ClientOptions) {
     this.#nodes = new Nodes(urls, options)
     // Typed JSON would add each field that is `undefined` to each key of `putAll`.
-    this.#calls = new ServiceCalls(this.#nodes, 'store', plainJson)
+    this.#calls = new ServiceCalls(this.#nodes, 'store', { codec: plainJson })
   }
 
   /** Returns a key, or `null` if it does not exist. With `stale`, this works without a majority, too. */

@@ -63,8 +63,8 @@ export function encodeVariants(name: string, variants: readonly InputVariant[]):
 }
 
 /** Returns a digest that is equal for copies of a command, even if their fields have another order (R10.8). */
-export const digestCommand = (name: string, input: unknown): number =>
-  digestOf(encodeInput(name, () => encodeCanonical([name, input])))
+export const digestCommand = (name: string, fingerprint: readonly unknown[]): number =>
+  digestOf(encodeInput(name, () => encodeCanonical(fingerprint)))
 
 function encodeInput(name: string, encode: () => Uint8Array): Uint8Array {
   try {

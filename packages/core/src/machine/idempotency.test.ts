@@ -30,10 +30,15 @@ const till = defineMachine({
 interface Key {
   readonly client?: string
   readonly notAfterMs?: number | null
+  readonly retryOn?: string | null
 }
 
-const keyed = (key: string, name: string, input = 0, { client = 'ann', notAfterMs = null }: Key = {}) =>
-  ['$once', [client, key, notAfterMs, input + name.length * 1000, name, input]] as Submitted
+const keyed = (
+  key: string,
+  name: string,
+  input = 0,
+  { client = 'ann', notAfterMs = null, retryOn = null }: Key = {},
+) => ['$once', [client, key, notAfterMs, input + name.length * 1000, name, input, retryOn]] as Submitted
 
 /** A state with the sessions of two processes. */
 class Group {
@@ -171,6 +176,16 @@ test('the history shows the first copy as an ordinary command, and no other', ()
     records.filter(({ kind }) => kind === 'command').map(({ name, input }) => [name, input]),
     [['add', 2]],
   )
+})
+
+test('a rejection is forgotten only if each copy in its entry has named it in retryOn', () => {
+  const group = new Group()
+  const take = (key: string, retryOn: string | null = 'too-low') => keyed(key, 'add', -1, { retryOn, client: key })
+  group.send([take('a'), take('b', 'other'), take('c'), take('c', null), take('d', null), take('d')])
+  group.send([['add', 5]])
+  const rejected = ['too-low', { sum: 0 }]
+  for (const _ of [1, 2])
+    assert.equal(group.send([...'abcd'].map((key) => take(key))), [4, rejected, rejected, rejected])
 })
 
 test.run()

@@ -25,6 +25,13 @@ export interface Idempotency {
    * Default: none. The group then keeps the key for `limits.idempotencyKeyMs`, and takes a later copy for a new command.
    */
   readonly notAfterMs?: number | undefined
+  /**
+   * Values that all copies share, such as the client's request. A command with the same key and another fingerprint
+   * fails with `KeyReused`. Default: the command's name and input.
+   */
+  readonly fingerprint?: readonly unknown[] | undefined
+  /** Code of a rejection that the group does not remember, so that the next copy runs again. Default: none. */
+  readonly retryOn?: string | undefined
 }
 
 /** Name of the command that carries another command with its key. */
@@ -38,6 +45,7 @@ export type KeyedInput = readonly [
   digest: number,
   name: string,
   input: unknown,
+  retryOn?: string | null,
 ]
 
 /** Maximum length of a key, and of the name of its client. */
@@ -195,6 +203,8 @@ interface FirstCopy {
   readonly place: number
   readonly digest: number
   readonly expiresAtMs: number
+  /** `null` if a copy in this entry needs every outcome to be final. */
+  retryOn: string | null
 }
 
 /**
@@ -257,8 +267,11 @@ export class KeyedCommands implements CommandSource {
   /** Remembers the new keys with the machine's `responses`. Returns the responses to all commands. */
   finish(responses: readonly CommandResponse[]): readonly CommandResponse[] {
     if (this.#verdicts.size === 0) return responses
-    for (const [id, first] of this.#firstCopies)
-      this.#keys.add(id, first, responses[first.place], this.#nowMs)
+    for (const [id, first] of this.#firstCopies) {
+      const response = responses[first.place]
+      const isRetried = response instanceof RejectedResponse && response.code === first.retryOn
+      if (!isRetried) this.#keys.add(id, first, response, this.#nowMs)
+    }
     return responses.map((response, place) => {
       const verdict = this.#verdicts.get(place) ?? 'runs'
       if (verdict === 'runs') return response
@@ -268,12 +281,13 @@ export class KeyedCommands implements CommandSource {
 
   #judge(place: number, input: unknown): Verdict {
     if (!isKeyedInput(input)) return { response: failedResponse }
-    const [client, key, notAfterMs, digest] = input
+    const [client, key, notAfterMs, digest, , , retryOn = null] = input
     const id = idOf(client, key)
     const remembered = this.#keys.get(id)
     if (remembered !== undefined)
       return remembered[1] === digest ? { response: this.#keys.respond(id, remembered) } : reject('$reused')
     const first = this.#firstCopies.get(id)
+    if (first?.digest === digest && first.retryOn !== retryOn) first.retryOn = null
     if (first !== undefined) return first.digest === digest ? { copyOf: first.place } : reject('$reused')
     const lateMs = this.#nowMs - (notAfterMs ?? this.#nowMs)
     if (lateMs > 0) return reject(lateMs > graceMs ? '$forgotten' : '$late')
@@ -285,7 +299,7 @@ export class KeyedCommands implements CommandSource {
       return reject('$full')
     const expiresAtMs =
       notAfterMs === null ? this.#nowMs + this.#limits.idempotencyKeyMs : notAfterMs + graceMs
-    this.#firstCopies.set(id, { place, digest, expiresAtMs })
+    this.#firstCopies.set(id, { place, digest, expiresAtMs, retryOn })
     return 'runs'
   }
 }

@@ -106,28 +106,41 @@ export class MachineView {
    * Parses an input for each version that may apply the command, because the group can switch while it is in flight.
    *
    * @param isCurrent whether the group is known to run `groupVersion` now. Otherwise it may run a later version
+   * @param isParsed see `SubmitOptions.isParsed`
    * @throws {QuorateError} `InvalidInput`, `VersionTooOld`, `VersionTooNew`
    */
-  parse(command: string, given: unknown, groupVersion: number, isCurrent: boolean): ParsedCommand {
+  parse(
+    command: string,
+    given: unknown,
+    groupVersion: number,
+    isCurrent: boolean,
+    isParsed = false,
+  ): ParsedCommand {
     const name = this.prefix + command
+    const parseFor = (whole: Machine): unknown => (isParsed ? given : whole.parseInput(name, given))
     if (this.#latest.previous === undefined && this.machine === this.#running(0))
-      return { name, given, variants: [{ input: this.#latest.parseInput(name, given) }], rejection: null }
+      return { name, given, variants: [{ input: parseFor(this.#latest) }], rejection: null }
     const errors = new Map<number, unknown>()
     const rejection = (version: number): unknown =>
       errors.get(version) ?? this.#commandRejection(command, version)
     const takers = listVersions(this.#latest).filter(
-      ({ version }) => version >= groupVersion && this.#takes(command, version),
+      ({ version, inputs }) =>
+        version >= groupVersion &&
+        this.#takes(command, version) &&
+        (!isParsed || inputs.get(name) === this.machine.inputs.get(command)),
     )
     const variants: { readonly input: unknown; readonly versions: number[] }[] = []
-    for (const { version, parseInput } of takers)
+    for (const taker of takers) {
+      const { version } = taker
       try {
-        const input = parseInput(name, given)
+        const input = parseFor(taker)
         const equal = variants.find((variant) => isDeepStrictEqual(variant.input, input))
         if (equal === undefined) variants.push({ input, versions: [version] })
         else equal.versions.push(version)
       } catch (error) {
         errors.set(version, error)
       }
+    }
     const expected = isCurrent ? groupVersion : (takers.at(-1)?.version ?? groupVersion)
     if (!variants.some(({ versions }) => versions.includes(expected))) throw rejection(expected)
     return { name, given, variants, rejection }

@@ -21,6 +21,11 @@ export interface SubmitOptions extends CallOptions {
   readonly idempotency?: Idempotency | undefined
   /** The client for which the commands are submitted. Reducers get it as `ctx.caller`. Reads ignore it. */
   readonly caller?: Caller | undefined
+  /**
+   * True if the inputs are already what the reducers get, so that no schema parses them again. Another version of the
+   * machine applies such a command only if it has the same schema for it (R10.9). Default: false.
+   */
+  readonly isParsed?: boolean | undefined
 }
 
 /** Why a call was given up. This is also the code of the call's error. */
@@ -78,20 +83,30 @@ const submitNames = namesOf<SubmitOptions>({
   signal: true,
   idempotency: true,
   caller: true,
+  isParsed: true,
 })
-const idempotencyNames = namesOf<Idempotency>({ client: true, key: true, notAfterMs: true })
+const idempotencyNames = namesOf<Idempotency>({
+  client: true,
+  key: true,
+  notAfterMs: true,
+  fingerprint: true,
+  retryOn: true,
+})
 
 export function checkSubmitOptions(call: SubmitOptions): void {
   checkCallOptions(call, submitNames)
   if (call.caller !== undefined && !isCaller(call.caller))
     bad(`caller must be an object with the strings name and role (got ${inspect(call.caller)})`)
   if (call.idempotency === undefined) return
-  const { client, key, notAfterMs = 0 } = { ...call.idempotency }
+  const { client, key, notAfterMs = 0, retryOn = '', fingerprint = [] } = { ...call.idempotency }
   for (const [name, text] of Object.entries({ client, key }))
     if (!isIdempotencyName(text))
       bad(`idempotency.${name} must have 1 to ${idempotencyKeyLengthMax} characters (got ${inspect(text)})`)
   if (!Number.isFinite(notAfterMs))
     bad(`idempotency.notAfterMs must be a cluster time in milliseconds (got ${inspect(notAfterMs)})`)
+  if (!Array.isArray(fingerprint)) bad(`idempotency.fingerprint must be an array (got ${inspect(fingerprint)})`)
+  if (typeof retryOn !== 'string')
+    bad(`idempotency.retryOn must be the code of a rejection (got ${inspect(retryOn)})`)
   const problem = unknownName(Object.keys(call.idempotency), idempotencyNames, 'option idempotency.')
   if (problem !== null) bad(`Options of a call: ${problem}`)
 }

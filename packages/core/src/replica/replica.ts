@@ -235,7 +235,7 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
   with(options: SubmitOptions): BoundReplica<M> {
     checkSubmitOptions(options)
     const submit: Commands<M> = submitters(this.#runtime, options, this.#view)
-    const { idempotency: _, caller: __, ...call } = options
+    const { idempotency: _, caller: __, isParsed: ___, ...call } = options
     return { submit, read: (select, own) => this.read(select, { ...call, ...own }) }
   }
 

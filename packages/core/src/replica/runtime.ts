@@ -312,7 +312,7 @@ export class ReplicaRuntime {
   #submit(view: MachineView, name: string, input: unknown, call: SubmitOptions): Promise<unknown> {
     if (this.ended !== null) return Promise.reject(copyOf(this.ended, 'unapplied'))
     return this.submissions.submit(
-      () => view.parse(name, input, this.version, this.participation.primary),
+      () => view.parse(name, input, this.version, this.participation.primary, call.isParsed),
       call,
     )
   }

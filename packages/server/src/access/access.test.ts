@@ -7,6 +7,7 @@ import type { IdentityInfo } from '@quorate/client'
 import { pino } from 'pino'
 import { suite } from 'uvu'
 import { equal, is, match, not, ok } from 'uvu/assert'
+import { countPolls } from '../../../../test/support/count-polls.ts'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { type CounterGroup, openCounters } from '../counter.test-support.ts'
 import { actionBytesMax, rejectionsMax } from '../dispatch/audit.ts'
@@ -41,8 +42,14 @@ test.after(({ group }) => group.close())
 
 const by = (name: string) => ({ authorization: `Bearer ${tokenOf(name)}` })
 
+const inputs: Record<string, object> = {
+  '/value': { by: 0 },
+  '/queries/admin/log': {},
+  '/queries/admin/logState': { index: 1 },
+}
+
 async function statusOf({ group }: Context, headers: Record<string, string>, url: string): Promise<number> {
-  const request = url === '/value' ? ({ method: 'POST', payload: { by: 0 } } as const) : {}
+  const request = url in inputs ? ({ method: 'POST', payload: inputs[url] as object } as const) : {}
   return (await group.node(1).app.inject({ url, headers, ...request })).statusCode
 }
 
@@ -59,11 +66,11 @@ test('requests without a valid token are refused, except for health, metrics and
 
 test('a route accepts tokens with its role or a higher one, and refuses all others', async (context) => {
   const rights = {
-    '/status': [200, 200, 200],
-    '/status/history': [200, 200, 200],
+    '/queries/admin/status': [200, 200, 200],
+    '/queries/admin/load': [200, 200, 200],
     '/value': [403, 200, 200],
-    '/log': [403, 403, 200],
-    '/log/1/state': [403, 403, 200],
+    '/queries/admin/log': [403, 403, 200],
+    '/queries/admin/logState': [403, 403, 200],
     '/broken': [403, 403, 500],
   }
   for (const [url, expected] of Object.entries(rights))
@@ -90,8 +97,11 @@ test('an insecure node refuses requests of foreign web pages, unless they have a
   }
   is(await statusOf(context, { host: 'counter.example' }, '/value'), 200)
   // Otherwise, anybody could give themselves a proven identity.
-  const payload = { sha256: hashToken('mine') }
-  for (const url of ['/identities/ann/tokens', '/page-tokens']) {
+  const sha256 = hashToken('mine')
+  for (const [url, payload] of [
+    ['/commands/admin/createToken', { identity: 'ann', sha256 }],
+    ['/commands/admin/createPageToken', { sha256 }],
+  ] as const) {
     const response = await context.group.node(1).app.inject({ method: 'POST', url, payload })
     is(response.json().error.code, 'identity-needed')
   }
@@ -106,7 +116,7 @@ test("a node's web page can read the answers of all nodes, but a foreign page ca
     [by('nobody'), 401],
     [by('reader'), 200],
   ] as const) {
-    const response = await app.inject({ url: '/status', headers: { origin, ...token } })
+    const response = await app.inject({ url: '/queries/admin/status', headers: { origin, ...token } })
     equal([response.statusCode, allowedAt(response.headers)], [status, origin])
   }
   const asks = { 'access-control-request-method': 'PUT', 'access-control-request-headers': 'authorization' }
@@ -115,32 +125,40 @@ test("a node's web page can read the answers of all nodes, but a foreign page ca
   match(`${preflight.headers['access-control-allow-methods']}`, 'PUT')
   is(preflight.headers['access-control-allow-headers'], 'authorization')
   const foreign = { origin: 'https://evil.example', ...by('reader') }
-  is(allowedAt((await app.inject({ url: '/status', headers: foreign })).headers), undefined)
+  is(allowedAt((await app.inject({ url: '/queries/admin/status', headers: foreign })).headers), undefined)
 })
 
 /** Asks node 1 as an operator. */
-function manage(group: CounterGroup, method: 'GET' | 'POST' | 'DELETE', url: string, payload?: object) {
+function manage(group: CounterGroup, method: 'GET' | 'POST', url: string, payload?: object) {
   return group.node(1).app.inject({ method, url, headers: by('operator'), ...(payload && { payload }) })
 }
 
 const create = (group: CounterGroup, name: string, token: string, fields: object = {}) =>
-  manage(group, 'POST', `/identities/${name}/tokens`, { sha256: hashToken(tokenOf(token)), ...fields })
+  manage(group, 'POST', '/commands/admin/createToken', {
+    identity: name,
+    sha256: hashToken(tokenOf(token)),
+    ...fields,
+  })
+
+const revoke = (group: CounterGroup, identity: string, id?: string) =>
+  manage(group, 'POST', '/commands/admin/revoke', { identity, id })
+
+const drain = { method: 'POST', url: '/commands/admin/drain', payload: { node: 1 } } as const
 
 const askAt = (group: CounterGroup, nodeid: number, name: string, url = '/value?stale=true') =>
   group.node(nodeid).app.inject({ url, headers: by(name) })
 
 /** Opens a stream and a long poll. The promise in the result is fulfilled when the node has cut off both. */
 async function keepOpen(group: CounterGroup, nodeid: number, name: string) {
-  const { polls } = group.node(nodeid).service
-  const [headers, before] = [by(name), polls.count]
-  const stream = await fetch(`${group.url(nodeid)}/changes`, { headers })
+  const [headers, before] = [by(name), await countPolls(group.node(nodeid))]
+  const stream = await fetch(`${group.url(nodeid)}/watches/changes`, { headers })
   is(stream.status, 200)
   const responses = Promise.allSettled([
     stream.text(),
-    fetch(`${group.url(nodeid)}/value?holdMs=50000`, { headers }),
+    fetch(`${group.url(nodeid)}/queries/counted?holdMs=50000`, { headers }),
   ])
-  await waitUntil(() => polls.count > before)
-  const isOpen = () => polls.count > before
+  const isOpen = async () => (await countPolls(group.node(nodeid))) > before
+  await waitUntil(isOpen)
   const cut = responses.then((all) =>
     equal(
       all.map(({ status }) => status),
@@ -153,19 +171,19 @@ async function keepOpen(group: CounterGroup, nodeid: number, name: string) {
 test('a new token works at all nodes, and its revocation cuts off its streams and long polls', async ({
   group,
 }) => {
-  is((await create(group, 'ann', 'ann', { role: 'reader' })).statusCode, 201)
+  is((await create(group, 'ann', 'ann', { role: 'reader' })).statusCode, 200)
   const open = await Promise.all([1, 2, 3].map((nodeid) => keepOpen(group, nodeid, 'ann')))
-  is((await manage(group, 'DELETE', '/identities/ann')).statusCode, 200)
+  is((await revoke(group, 'ann')).statusCode, 200)
   await Promise.all(open.map(({ cut }) => cut))
   for (const nodeid of [1, 2, 3]) is((await askAt(group, nodeid, 'ann')).statusCode, 401)
-  is((await manage(group, 'DELETE', '/identities/ann')).statusCode, 404)
+  is((await revoke(group, 'ann')).statusCode, 404)
 })
 
 test('a token can be replaced without a gap, but all tokens of a name have the same permissions', async ({
   group,
 }) => {
-  const first: IdentityInfo = (await create(group, 'bob', 'bob-1', { role: 'client' })).json()
-  equal((await create(group, 'bob', 'bob-1', { role: 'client' })).json(), first)
+  const first: IdentityInfo = (await create(group, 'bob', 'bob-1', { role: 'client' })).json().result
+  equal((await create(group, 'bob', 'bob-1', { role: 'client' })).json().result, first)
   const codeOf = async (...args: [string, string, object?]) =>
     (await create(group, ...args)).json().error?.code
   is(await codeOf('bob', 'bob-2', { role: 'operator' }), 'other-permissions')
@@ -176,18 +194,22 @@ test('a token can be replaced without a gap, but all tokens of a name have the s
   is(await codeOf('operator', 'eve', { role: 'reader' }), 'bad-request')
   is(await codeOf('bob', 'bob-2'), undefined)
   const second = await keepOpen(group, 1, 'bob-2')
-  await manage(group, 'DELETE', `/identities/bob?id=${first.credentials[0]?.id}`)
+  await revoke(group, 'bob', first.credentials[0]?.id)
   is((await askAt(group, 1, 'bob-1')).statusCode, 401)
-  is((await askAt(group, 1, 'bob-2', '/identity')).json().role, 'client')
-  ok(second.isOpen())
-  await manage(group, 'DELETE', '/identities/bob')
+  is((await askAt(group, 1, 'bob-2', '/queries/admin/identity')).json().result.role, 'client')
+  ok(await second.isOpen())
+  await revoke(group, 'bob')
   await second.cut
 })
 
 test('an operator who revokes their own token still gets the answer', async ({ group }) => {
   await create(group, 'leaving', 'leaving', { role: 'operator' })
   const revoke = () =>
-    fetch(`${group.url(1)}/identities/leaving`, { method: 'DELETE', headers: by('leaving') })
+    fetch(`${group.url(1)}/commands/admin/revoke`, {
+      method: 'POST',
+      headers: { ...by('leaving'), 'content-type': 'application/json' },
+      body: '{"identity":"leaving"}',
+    })
   equal([(await revoke()).status, (await revoke()).status], [200, 401])
 })
 
@@ -214,9 +236,12 @@ test('a revoked operator cannot revoke others with a request whose body it has h
 }) => {
   await create(group, 'slow', 'slow', { role: 'operator' })
   await create(group, 'victim', 'victim', { role: 'reader' })
-  const socket = await sendText(group, formatHead('DELETE /identities/victim', 'slow', 2))
-  await manage(group, 'DELETE', '/identities/slow')
-  const [response] = await once(socket.setEncoding('utf8').end('{}'), 'data')
+  const body = '{"identity":"victim"}'
+  const socket = await sendText(group, formatHead('POST /commands/admin/revoke', 'slow', body.length))
+  await revoke(group, 'slow')
+  socket.setEncoding('utf8').write(body)
+  const [response] = await once(socket, 'data')
+  socket.destroy()
   match(response, /^HTTP\/1.1 401 /)
   is((await askAt(group, 1, 'victim')).statusCode, 200)
 })
@@ -225,16 +250,16 @@ test('a request that waits behind a long poll is not applied after its token was
   group,
 }) => {
   await create(group, 'patient', 'patient', { role: 'operator' })
-  const poll = `${formatHead('GET /value?holdMs=50000', 'reader', 2)}{}`
-  await sendText(group, poll + formatHead('PUT /drains/2', 'patient'), 2)
-  await manage(group, 'DELETE', '/identities/patient')
+  const poll = `${formatHead('GET /queries/counted?holdMs=50000', 'reader', 2)}{}`
+  await sendText(group, poll + formatHead('POST /commands/admin/enableTls', 'patient'), 2)
+  await revoke(group, 'patient')
   logged.length = 0
   const { submit } = group.node(1).replica
   await submit.add(1)
-  await waitUntil(() => logged.some((line) => line.includes('/drains/2')))
+  await waitUntil(() => logged.some((line) => line.includes('enableTls')))
   await submit.add(-1)
-  is(JSON.parse(`${logged.find((line) => line.includes('/drains/2'))}`).audit.status, 401)
-  is(group.node(2).replica.status.drainingUntil, null)
+  is(JSON.parse(`${logged.find((line) => line.includes('enableTls'))}`).audit.status, 401)
+  is((await group.node(1).app.inject('/tls/ca')).statusCode, 404)
 })
 
 test('the audit names the identity of each action of an operator, and no log shows a hash', async ({
@@ -242,44 +267,44 @@ test('the audit names the identity of each action of an operator, and no log sho
 }) => {
   logged.length = 0
   await create(group, 'cat', 'cat', { role: 'reader' })
-  await group.node(2).app.inject({ method: 'PUT', url: '/drains/1', headers: by('cat') })
-  await group.node(2).app.inject({ method: 'PUT', url: '/drains/1' })
+  await group.node(2).app.inject({ ...drain, headers: by('cat') })
+  await group.node(2).app.inject(drain)
   await manage(group, 'GET', '/backup')
-  const listed = await manage(group, 'GET', '/identities')
+  const listed = await manage(group, 'GET', '/queries/admin/identities')
   const audits = logged.map((line) => JSON.parse(line).audit).filter(Boolean)
   equal(
     audits.map(({ identity, method, url, status, body }) => [identity, `${method} ${url}`, status ?? body]),
     [
-      ['the-operator', 'POST /identities/cat/tokens', { role: 'reader' }],
-      ['the-operator', 'POST /identities/cat/tokens', 201],
-      ['cat', 'PUT /drains/1', 403],
+      ['the-operator', 'POST /commands/admin/createToken', { identity: 'cat', role: 'reader' }],
+      ['the-operator', 'POST /commands/admin/createToken', 200],
+      ['cat', 'POST /commands/admin/drain', 403],
       ['the-operator', 'GET /backup', undefined],
       ['the-operator', 'GET /backup', 200],
     ],
   )
-  const shown = [...logged, listed.body, (await manage(group, 'GET', '/log')).body].join()
+  const shown = [...logged, listed.body, (await manage(group, 'POST', '/queries/admin/log')).body].join()
   for (const secret of [tokenOf('cat'), hashToken(tokenOf('cat')).slice(0, 12)]) not.match(shown, secret)
 })
 
 test('padding in the URL does not hide from the audit what an operator changes', async ({ group }) => {
   logged.length = 0
-  const url = `/drains/-?${'&'.repeat(2_000)}name=3`
-  is((await manage(group, 'DELETE', url)).statusCode, 200)
+  const url = `/commands/admin/resume?${'&'.repeat(2_000)}`
+  is((await manage(group, 'POST', url, { node: 3 })).statusCode, 200)
   const audit = logged.map((line) => JSON.parse(line).audit).find(Boolean)
-  equal([audit.url, audit.params], [url.slice(0, 1_000), { nodeid: 3 }])
+  equal([audit.url, audit.body], ['/commands/admin/resume', { node: 3 }])
 })
 
 test('a reader cannot fill the log with refused requests', async () => {
   await using group = await openCounters({ insecure: false, log })
   await group.createToken('noisy', { role: 'reader', token: tokenOf('noisy') })
   for (let count = 0; count < 3 * rejectionsMax; count++)
-    await group.node(1).app.inject({ method: 'PUT', url: '/drains/1', headers: by('noisy') })
+    await group.node(1).app.inject({ ...drain, headers: by('noisy') })
   is(logged.filter((line) => JSON.parse(line).audit?.identity === 'noisy').length, rejectionsMax + 1)
 })
 
 test('a fencer that fills its part of the audit is rejected, but an operator is not', async () => {
   await using group = await openCounters({ insecure: false, log })
-  const url = `/fenced?${'&'.repeat(2_000)}`
+  const url = '/commands/admin/reportFenced'
   for (const [role, isLimited] of [
     ['fencer', true],
     ['operator', false],
@@ -287,12 +312,12 @@ test('a fencer that fills its part of the audit is rejected, but an operator is 
     await group.createToken(role, { role, token: tokenOf(role) })
     logged.length = 0
     let actions = 0
-    for (let count = 0; count < 300; count++) {
+    for (let count = 0; count < 2_400; count++) {
       const request = { method: 'POST', url, headers: by(role), payload: { node: 2, atMs: 1 } } as const
       if ((await group.node(1).app.inject(request)).statusCode !== 429) actions++
     }
     const lines = logged.filter((line) => line.includes('"audit"'))
-    equal([actions < 300, lines.join('').length < 1.1 * actionBytesMax], [isLimited, isLimited])
+    equal([actions < 2_400, lines.join('').length < 1.1 * actionBytesMax], [isLimited, isLimited])
     is(lines.length, 2 * actions + (isLimited ? rejectionsMax + 1 : 0))
   }
 })

@@ -4,7 +4,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { CredentialInfo, IdentityInfo, Permissions } from '@quorate/client'
 import type { Replica } from '@quorate/core'
-import { RequestError } from '../adapters/http/failures.ts'
+import { RequestError } from '../errors.ts'
 import { hashToken } from './tokens.ts'
 
 /** A token or a client certificate. */

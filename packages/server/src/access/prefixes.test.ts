@@ -5,10 +5,11 @@ import { defineMachine, Table } from '@quorate/core'
 import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { z } from 'zod'
+import { allow } from '../adapters/http/access.ts'
 import { DevGroup } from '../node/dev-group.ts'
-import { defineService, query } from '../service/define-service.ts'
+import { defineService } from '../service/define-service.ts'
+import { query } from '../service/shorthand.ts'
 import { Scope } from './prefixes.ts'
-import { allow } from './rules.ts'
 
 /** Removes everything up to `../`, as a path does. */
 const path = z.string().transform((given) => given.replace(/^.*\.\.\//, ''))
@@ -34,15 +35,13 @@ const files = defineService({
     clear: 'client',
   },
   queries: {
-    list: query(
-      z.string().optional(),
-      ({ files }, prefix) => [...files.prefix(prefix ?? '')],
-      (prefix) => ({ files: prefix }),
-    ),
+    list: query(z.string().optional(), ({ files }, prefix) => [...files.prefix(prefix ?? '')], {
+      names: (prefix) => ({ files: prefix }),
+    }),
     count: ({ files }) => files.size,
   },
   events: 'reader',
-  setup(app) {
+  routes(app) {
     app.get('/files/:file', { schema: {}, ...allow('reader', { files: 'file' }) }, () => ({}))
     app.get('/folders/:folder', allow('reader', { folders: 'folder' }), () => ({}))
     app.get('/forgotten', allow('reader'), () => ({}))
@@ -101,10 +100,10 @@ test('derived routes check all names of the parsed input', async ({ ask }) => {
 
 test('a rule for an unknown parameter is refused at the start', async () => {
   const opening = DevGroup.open(
-    {
+    defineService({
       machine,
       routes: async (app) => void app.get('/files/:file', allow('reader', { files: 'name' }), () => ({})),
-    },
+    }),
     { log: null },
   )
   match(await opening.then((group) => group.close().then(() => 'opened'), String), /must name a parameter/)

@@ -3,8 +3,7 @@
 
 import type { Identity } from '@quorate/client'
 import type { TableRange } from '@quorate/core'
-import type { FastifyInstance } from 'fastify'
-import { RequestError } from '../adapters/http/failures.ts'
+import { RequestError } from '../errors.ts'
 
 /**
  * How a route treats identities that have prefixes:
@@ -15,41 +14,6 @@ import { RequestError } from '../adapters/http/failures.ts'
  * - `unrestricted`: the route rejects them.
  */
 export type PrefixRule = Readonly<Record<string, string>> | 'scoped' | 'nameless' | 'unrestricted'
-
-declare module 'fastify' {
-  interface FastifyContextConfig {
-    /** Default: `unrestricted`. */
-    prefixes?: PrefixRule | undefined
-  }
-}
-
-/** Applies the rule of each route. Call this after adding the hook that sets `request.identity`. */
-export function enforcePrefixes(app: FastifyInstance): void {
-  app.addHook('onRoute', ({ url, config }) => {
-    const parameters = [...url.matchAll(/(?<=:)\w+|\*$/g)].map(([name]) => name)
-    for (const [kind, parameter] of listParameters(config?.prefixes))
-      if (!parameters.includes(parameter))
-        throw new TypeError(
-          `The rule for the ${kind} of ${url} must name a parameter of this path (got '${parameter}')`,
-        )
-  })
-  app.addHook('onRequest', ({ routeOptions, is404, identity }, _, done) => {
-    const { role, prefixes = 'unrestricted' } = routeOptions.config
-    if (role !== null && !is404 && prefixes === 'unrestricted') checkUnrestricted(identity, 'This request')
-    done()
-  })
-  // Only now the parameters are what the handler receives: a name may have come in the query.
-  app.addHook('preHandler', (request, _, done) => {
-    // An identity without prefixes may use all names. Public routes have no identity.
-    if ((request.identity as Identity | undefined)?.prefixes === null) return done()
-    for (const [kind, parameter] of listParameters(request.routeOptions.config.prefixes))
-      new Scope(request.identity, kind).check(`${(request.params as Record<string, unknown>)[parameter]}`)
-    done()
-  })
-}
-
-const listParameters = (rule: PrefixRule | undefined): [kind: string, parameter: string][] =>
-  typeof rule === 'object' ? Object.entries(rule) : []
 
 /**
  * Rejects an identity that has prefixes.

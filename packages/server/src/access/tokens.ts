@@ -2,8 +2,10 @@
 
 import { hash, randomBytes, type X509Certificate } from 'node:crypto'
 
-/** Returns a new token. Its prefix lets scanners recognize a token that has leaked into a repository or a log. */
-export const generateToken = (): string => `quorate_${randomBytes(20).toString('hex')}`
+/** Marks the group's tokens: for scanners that look for leaks, and so that no service's `authenticate` gets one. */
+export const tokenPrefix = 'quorate_'
+
+export const generateToken = (): string => `${tokenPrefix}${randomBytes(20).toString('hex')}`
 
 export const hashToken = (token: string): string => hash('sha256', token)
 

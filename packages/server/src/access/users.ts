@@ -3,19 +3,8 @@
 import { inspect } from 'node:util'
 import type { Identity } from '@quorate/client'
 import type { Caller } from '@quorate/core'
-import type { FastifyContextConfig } from 'fastify'
 import { z } from 'zod'
-import { ServiceBug } from '../adapters/http/failures.ts'
-
-declare module 'fastify' {
-  interface FastifyContextConfig {
-    /**
-     * The users who may call the route: those of the service with this function, or those of `any` service on the node.
-     * Default: none.
-     */
-    users?: Authenticate | 'any' | undefined
-  }
-}
+import { ServiceBug } from '../errors.ts'
 
 /** A user that `authenticate` has recognized. */
 export interface User {
@@ -27,13 +16,19 @@ export interface User {
   readonly expiresAtMs?: number | undefined
 }
 
-/** Checks a bearer token that the group does not know. Returns `null` if the token is not valid. */
+/** Checks a bearer token that is not one of the group's. Returns `null` if the token is not valid. */
 export type Authenticate = (token: string) => User | null | Promise<User | null>
 
+/** One version of a service that has users. */
+export interface UserSource {
+  readonly namespace: string | undefined
+  readonly authenticate: Authenticate
+}
+
+/** Its name has the namespace, so that the users of two services share no idempotency keys or limits. */
 export interface UserIdentity extends Identity {
   readonly user: User
-  /** The function that has admitted the user. It stands for the user's service. */
-  readonly admittedBy: Authenticate
+  readonly source: UserSource
 }
 
 const result = z
@@ -49,20 +44,18 @@ const result = z
  *
  * @throws {ServiceBug} `authenticate-failed`
  */
-export async function findUser(
-  services: readonly Authenticate[],
-  token: string,
-): Promise<UserIdentity | null> {
+export async function findUser(sources: readonly UserSource[], token: string): Promise<UserIdentity | null> {
   const bugs: unknown[] = []
-  for (const authenticate of services) {
-    const user = await askService(authenticate, token).catch((bug) => void bugs.push(bug))
+  for (const source of sources) {
+    const user = await askService(source, token).catch((bug) => void bugs.push(bug))
     if (user) return user
   }
   if (bugs.length > 0) throw bugs[0]
   return null
 }
 
-async function askService(authenticate: Authenticate, token: string): Promise<UserIdentity | null> {
+async function askService(source: UserSource, token: string): Promise<UserIdentity | null> {
+  const { namespace, authenticate } = source
   try {
     const found = await authenticate(token)
     const { data: user, error } = result.safeParse(found)
@@ -73,12 +66,12 @@ async function askService(authenticate: Authenticate, token: string): Promise<Us
     // The names of the group's identities cannot contain a colon, so no user shares their keys or limits.
     return (
       user && {
-        name: `user:${user.name}`,
+        name: namespace === undefined ? `user:${user.name}` : `user:${namespace}:${user.name}`,
         role: 'client',
         prefixes: null,
         isProven: true,
         user,
-        admittedBy: authenticate,
+        source,
       }
     )
   } catch (cause) {
@@ -86,15 +79,13 @@ async function askService(authenticate: Authenticate, token: string): Promise<Us
   }
 }
 
-const isUser = (identity: Identity): identity is UserIdentity => 'user' in identity
-
-/** Whether the identity is a user whom a route does not admit. */
-export const isForeignUser = (identity: Identity, { users }: FastifyContextConfig): boolean =>
-  isUser(identity) && users !== 'any' && users !== identity.admittedBy
+export const isUser = (identity: Identity): identity is UserIdentity => 'user' in identity
 
 /** Returns what reducers, queries and watches learn about a client. */
 export function callerOf(identity: Identity): Caller {
-  const { name, role } = identity
-  const claims = isUser(identity) ? identity.user.claims : undefined
+  const { role } = identity
+  if (!isUser(identity)) return { name: identity.name, role }
+  const name = `user:${identity.user.name}`
+  const { claims } = identity.user
   return claims === undefined ? { name, role } : { name, role, claims }
 }

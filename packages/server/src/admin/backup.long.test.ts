@@ -14,6 +14,7 @@ import { suite } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
 import { patientLimits } from '../counter.test-support.ts'
 import { DevGroup } from '../node/dev-group.ts'
+import { defineService } from '../service/define-service.ts'
 import { backupsMax } from './backup.ts'
 
 const test = suite('GET /backup')
@@ -35,7 +36,7 @@ const machine = defineMachine({
   },
 })
 
-const group = await DevGroup.open({ machine, routes: () => {} }, { log: null, limits: patientLimits })
+const group = await DevGroup.open(defineService({ machine }), { log: null, limits: patientLimits })
 await group.createToken('ann', { role: 'operator', token: 'ann' })
 await group.createToken('bob', { role: 'client', token: 'bob' })
 await group.node(1).replica.submit.fill()

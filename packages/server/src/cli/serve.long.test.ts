@@ -54,7 +54,7 @@ test('--dev runs three nodes without Corosync, and answers waiting clients when 
   is((await fetch(`${urls[0]}/value`, { method: 'POST', headers, body: '{"by":0}' })).status, 200)
   is(/koffi|libcpg/.test(readFileSync(`/proc/${child.pid}/maps`, 'utf8')), false)
 
-  const waits = fetch(`${urls[1]}/value?holdMs=50000`, { headers })
+  const waits = fetch(`${urls[1]}/queries/counted?holdMs=50000`, { headers })
   // The request has arrived once the node reports it.
   while (!/quorate_polls 1/.test(await (await fetch(`${urls[1]}/metrics`)).text()));
   const exit = once(child, 'exit')

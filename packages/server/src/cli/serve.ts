@@ -7,15 +7,16 @@ import { type Machine, QuorateError, type Replica } from '@quorate/core'
 import { cpgTransport } from '@quorate/cpg-transport'
 import { openStorage } from '@quorate/storage'
 import type { Logger } from 'pino'
-import type { AccessOptions, ServiceRoutes } from '../adapters/http/app.ts'
+import type { AccessOptions } from '../adapters/http/app.ts'
 import { isLoopback } from '../adapters/http/listen.ts'
+import { openOperatorSocket } from '../adapters/http/operator-socket.ts'
 import { Tls } from '../adapters/tls/files.ts'
 import { drainBeforeStop } from '../admin/members/drains.ts'
-import { openOperatorSocket } from '../admin/members/force.ts'
 import { watchDisk } from '../admin/status/disk.ts'
-import { type NodeOptions, openNode, type Service } from '../node/node.ts'
+import { type NodeOptions, openNode, openNode } from '../node/node.ts'
 import { limitGarbage } from '../overload/garbage.ts'
-import type { DefinedService } from '../service/define-service.ts'
+import type { Service } from '../service/define-service.ts'
+import { type Service } from '../service/define-service.ts'
 import { duration } from './command-line/duration.ts'
 import {
   CliError,
@@ -36,11 +37,9 @@ import { notifyReplay, notifySystemd } from './systemd/index.ts'
 import { addVerbs } from './verbs.ts'
 
 /** `Own` is the type of the options that only this service has. */
-export interface ServiceCli<M extends Machine, Own = object> extends Omit<Service<M>, 'routes'> {
-  /** Adds the routes of the service, as in `Service`. */
-  readonly routes: (
-    ...args: [...Parameters<ServiceRoutes<M>>, options: Own & Pick<Options, 'dev' | 'port' | 'tlsCert'>]
-  ) => void | Promise<void>
+export interface ServiceCli<M extends Machine, Own = object> {
+  /** Returns the service for the options of the command line. */
+  readonly service: (options: Own & Pick<Options, 'dev' | 'port' | 'tlsCert'>) => Service<M>
   /** Name of the binary. */
   readonly name: string
   /** Purpose of the service, for `--help`. */
@@ -99,12 +98,12 @@ interface Options extends DevOption {
  * @param program by default, the binary has the name of the machine, and listens on port 8080
  */
 export function serve<M extends Machine>(
-  service: Service<M> & DefinedService,
+  service: Service<M>,
   program: Partial<Pick<ServiceCli<M>, 'name' | 'description' | 'port' | 'group' | 'configPrefix'>> = {},
 ): Promise<void> {
   const { name = service.machine.name, port = 8080, description = `The service ${name}.` } = program
-  const command = serveCommand({ ...service, ...program, name, port, description })
-  addVerbs(command, service, { port, group: program.group ?? name, prefixKinds: service.prefixKinds ?? [] })
+  const command = serveCommand({ service: () => service, ...program, name, port, description })
+  addVerbs(command, service, { port, group: program.group ?? name })
   return main(command)
 }
 
@@ -112,15 +111,15 @@ export function serve<M extends Machine>(
  * Creates a command that runs a node, with all its options. Use it instead of `serve` if the service has its own
  * options, or is part of a larger application. Run it with `main`.
  */
-export function serveCommand<M extends Machine, Own = object>(service: ServiceCli<M, Own>): Command {
+export function serveCommand<M extends Machine, Own = object>(program: ServiceCli<M, Own>): Command {
   const cli = createCli(
-    service.name,
-    `${service.description} Runs one node on this host's Corosync, until SIGTERM. The voters follow the node list of corosync.conf.`,
+    program.name,
+    `${program.description} Runs one node on this host's Corosync, until SIGTERM. The voters follow the node list of corosync.conf.`,
   )
   cli.createOption = (flags, description) => readEnvironment(new Option(flags, description))
-  service.addOptions?.(cli)
+  program.addOptions?.(cli)
   return cli
-    .option('--group <name>', 'name of the group of replicas', service.group ?? service.name)
+    .option('--group <name>', 'name of the group of replicas', program.group ?? program.name)
     .option(
       '--host <address>',
       'address to listen on (default: 127.0.0.1, and all addresses after "tls enable")',
@@ -129,13 +128,13 @@ export function serveCommand<M extends Machine, Own = object>(service: ServiceCl
       '--port <n>',
       'port to listen on; 0 stands for any free one',
       wholeNumber({ max: 65_535 }),
-      service.port,
+      program.port,
     )
     .option(
       '--direct-port <n>',
       "TCP port for reads and state transfers between the nodes, on the addresses of Corosync's links; 0 stands for any free one",
       wholeNumber({ max: 65_535 }),
-      service.directPort ?? 0,
+      program.directPort ?? 0,
     )
     .option(
       '--advertise <url>',
@@ -173,8 +172,8 @@ export function serveCommand<M extends Machine, Own = object>(service: ServiceCl
     )
     .option(
       '--config-prefix <prefix>',
-      `prefix of the service's keys in Corosync's map${service.configPrefix === undefined ? '; default: quorate.GROUP.' : ''}`,
-      service.configPrefix,
+      `prefix of the service's keys in Corosync's map${program.configPrefix === undefined ? '; default: quorate.GROUP.' : ''}`,
+      program.configPrefix,
     )
     .addOption(
       cli
@@ -207,17 +206,17 @@ export function serveCommand<M extends Machine, Own = object>(service: ServiceCl
         'configPrefix',
       ]),
     )
-    .action((options) => run(service, options as typeof options & Own))
+    .action((options) => run(program, options as typeof options & Own))
 }
 
 async function run<M extends Machine, Own>(
-  service: ServiceCli<M, Own>,
+  program: ServiceCli<M, Own>,
   options: Options & Own,
 ): Promise<void> {
   limitGarbage()
   const log = await openLog(options.logFormat ?? (options.dev && 'text'))
   process.removeAllListeners('warning').on('warning', ({ message }) => log.warn(message))
-  await start(service, options, log).catch((error: Error) => {
+  await start(program, options, log).catch((error: Error) => {
     if (!isJournal()) throw error
     // Plain output has no priority, and `doctor` looks for the last error.
     log.error(error.message)
@@ -226,7 +225,7 @@ async function run<M extends Machine, Own>(
 }
 
 async function start<M extends Machine, Own>(
-  service: ServiceCli<M, Own>,
+  program: ServiceCli<M, Own>,
   options: Options & Own,
   log: Logger,
 ): Promise<void> {
@@ -235,10 +234,10 @@ async function start<M extends Machine, Own>(
   const { group, host = '127.0.0.1', dev, allowHost: allowedHosts = [] } = options
   const insecure = options.insecure === true || (dev === true && isLoopback(host))
   const access = { group, allowedHosts, tls: files.tls, insecure }
-  const routes: ServiceRoutes<M> = (app, node) => service.routes(app, node, options)
+  const service = program.service(options)
   process.on('SIGHUP', () => reload(files, log))
-  if (options.dev) await runThree({ ...service, routes }, options, access, log)
-  else await runOne({ ...service, routes }, options, access, log)
+  if (options.dev) await runThree({ ...program, ...service }, options, access, log)
+  else await runOne(service, options, access, log)
 }
 
 type Access = AccessOptions & { readonly group: string }

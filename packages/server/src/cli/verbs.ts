@@ -2,8 +2,9 @@
 
 import { ServiceError, ServiceRejection } from '@quorate/client'
 import { Nodes, plainJson, ServiceCalls } from '@quorate/client/base'
-import { nameOf } from '../adapters/http/operations.ts'
-import type { DefinedService } from '../service/define-service.ts'
+import { listTargets } from '../dispatch/services.ts'
+import type { Service } from '../service/define-service.ts'
+import { listPrefixKinds } from '../service/define-service.ts'
 import type { Kind } from '../service/operation.ts'
 import {
   type AnyCommand,
@@ -32,18 +33,14 @@ interface VerbOptions {
   /** The defaults of the CLI's node. */
   readonly port: number
   readonly group: string
-  readonly prefixKinds: readonly string[]
 }
 
-export function addVerbs(
-  cli: Command,
-  { interfaces, version }: DefinedService & { readonly version?: string },
-  { port, group, prefixKinds }: VerbOptions,
-): void {
+export function addVerbs(cli: Command, service: Service, { port, group }: VerbOptions): void {
   const addConnectionOptions = (command: AnyCommand): void =>
     addNodeOptions(command, findOwnNode(group, port))
-  const paths = [...new Set(interfaces.flatMap(({ endpoints }) => [...endpoints.keys()]))]
-  const names = (kind: Kind): string[] => paths.filter((path) => path.startsWith(`/${kind}/`)).map(nameOf)
+  const targets = service.mounts.flatMap(listTargets)
+  const names = (kind: Kind): string[] =>
+    targets.filter(({ key }) => key.startsWith(kind)).map(({ name }) => name)
   const addVerb = (verb: string, description: string, choices: readonly string[]) => {
     const command = cli
       .command(verb, { hidden: choices.length === 0 })
@@ -78,7 +75,7 @@ export function addVerbs(
       printEach(command, (calls) => calls.watch(name, parseInput(input), { onStartOver })),
   )
   const shell: Shell = {
-    prefixKinds,
+    prefixKinds: listPrefixKinds(service),
     addConnectionOptions,
     withNodes,
     out: printLine,
@@ -86,7 +83,7 @@ export function addVerbs(
   }
   statusCommand(cli, shell)
   accessCommands(cli, shell)
-  addConventions(cli, version)
+  addConventions(cli, service.build)
 }
 
 function parseInput(text: string | undefined): unknown {
@@ -116,7 +113,7 @@ function printEach(
   results: (calls: ServiceCalls) => AsyncIterable<unknown>,
 ): Promise<void> {
   return withNodes(command, async (nodes) => {
-    for await (const result of results(new ServiceCalls(nodes, undefined, plainJson)))
+    for await (const result of results(new ServiceCalls(nodes, undefined, { codec: plainJson })))
       if (result !== undefined) await printLine(JSON.stringify(result))
   })
 }

@@ -3,30 +3,13 @@
 // No limit drops a line of an action that runs. A request that is over the limit is rejected instead.
 
 import type { Identity } from '@quorate/client'
-import { plainJson } from '@quorate/client/base'
-import type { FastifyBaseLogger, FastifyInstance, RouteOptions } from 'fastify'
-import { usesOperatorSocket } from '../access/admission.ts'
-import { RequestError } from '../adapters/http/failures.ts'
-import type { CallRequest } from '../adapters/http/read-requests.ts'
+import type { Role } from '../access/rules.ts'
+import { RequestError } from '../errors.ts'
+import type { Log } from '../overload/log-limits.ts'
 import { MinuteSums } from '../overload/log-limits.ts'
-import { chooseCodec, decodeBody } from './inputs.ts'
-
-declare module 'fastify' {
-  interface RouteShorthandOptions {
-    /**
-     * Audits the requests of operators to this route, and names the fields of its body that the log may show, such as
-     * `user` or `request.method`. Changes that need the role `operator` are audited even without this option.
-     */
-    audit?: readonly string[]
-  }
-  interface FastifyContextConfig {
-    /** True if the route changes nothing, whatever its method is. */
-    isSafe?: boolean
-  }
-}
 
 /** Writes a line of the audit, without any limit. Use it only for events that no weak client can cause. */
-export const writeAudit = (log: FastifyBaseLogger, identity: string, text: string, facts: object): void =>
+export const writeAudit = (log: Log, identity: string, text: string, facts: object): void =>
   log.info({ audit: { identity, ...facts } }, `Audit: '${identity}' ${text}`)
 
 /** A request as the audit shows it. */
@@ -46,18 +29,18 @@ export const rejectionsMax = 10
 export const actionBytesMax = 1_000_000
 
 /** With these limits, a line stays below 48 kB. The journal splits longer lines, which breaks their JSON. */
-const urlLengthMax = 1_000
+export const urlLengthMax = 1_000
 const fieldLengthMax = 2_000
 
 /** Approximate size of the fields that every line has, such as its time. */
 const lineBytes = 200
 
 export class Audit {
-  readonly #log: FastifyBaseLogger | null
+  readonly #log: Log | null
   readonly #rejections = new MinuteSums()
   readonly #actionBytes = new MinuteSums()
 
-  constructor(log: FastifyBaseLogger | null) {
+  constructor(log: Log | null) {
     this.#log = log
   }
 
@@ -104,68 +87,26 @@ export class Audit {
   }
 }
 
-/** The audit of the requests to one route. */
-export interface RouteAudit {
-  /** Call this when the request has passed all checks. @throws as `Audit.start` */
-  start(request: CallRequest): void
-  /** Call this for every request, even if it did not start. */
-  finish(request: CallRequest, status: number): void
+/** How an operation or a route is audited. */
+export interface AuditRule {
+  /** Fields of the input that the log may show. */
+  readonly fields: readonly string[]
+  /** False if only operators are audited. Other roles may then call it all the time, and would fill the log. */
+  readonly isPrivileged: boolean
 }
 
-/** Returns `null` if the route is not audited. */
-export function auditRoute(audit: Audit, route: RouteOptions): RouteAudit | null {
-  const { audit: fields = isOperatorsChange(route) ? [] : null } = route
-  if (fields === null) return null
-  const started = new WeakMap<CallRequest, (status: number) => void>()
-  // Other roles may use such a route all the time, and would fill the log.
-  const isPrivileged = ['operator', 'fencer'].includes(route.config?.role ?? 'operator')
-  // Requests without an identity are left out, because anybody could fill the log with them.
-  const isAudited = ({ identity }: CallRequest): boolean =>
-    identity !== undefined && (isPrivileged || identity.role === 'operator')
-  return {
-    start(request) {
-      if (!isAudited(request)) return
-      // Padding can push the name of what is changed out of the logged part of the URL.
-      const parsed = request.url.length > urlLengthMax && pick(request, ['params', 'query'])
-      // Typed JSON can wrap an object, which would hide its fields.
-      const body = chooseCodec(request) === plainJson ? request.body : plainJson.encode(decodeBody(request))
-      started.set(request, audit.start(describeRequest(request), { ...parsed, body: pick(body, fields) }))
-    },
-    finish(request, status) {
-      const finish = started.get(request)
-      if (finish !== undefined) finish(status)
-      else if (isAudited(request)) audit.reject(describeRequest(request), status)
-    },
-  }
+/** Changes that need the role `operator` are audited even without `fields`. Returns `null` if nothing is. */
+export function findAuditRule(
+  role: Role | null,
+  isChange: boolean,
+  fields?: readonly string[],
+): AuditRule | null {
+  if (fields === undefined && !(isChange && role === 'operator')) return null
+  return { fields: fields ?? [], isPrivileged: role === 'operator' || role === 'fencer' }
 }
 
-/** Call this before adding routes. */
-export function auditRoutes(app: FastifyInstance, audit: Audit): void {
-  app.addHook('onRoute', (route) => {
-    const audited = auditRoute(audit, route)
-    if (audited === null) return
-    route.preHandler = [route.preHandler ?? []].flat().concat((request, _, done) => {
-      audited.start(request)
-      done()
-    })
-    route.onSend = [route.onSend ?? []].flat().concat((request, { statusCode }, payload, done) => {
-      audited.finish(request, statusCode)
-      done(null, payload)
-    })
-  })
-}
-
-const isOperatorsChange = ({ method, config }: RouteOptions): boolean =>
-  (config?.role ?? 'operator') === 'operator' &&
-  config?.role !== null &&
-  config?.isSafe !== true &&
-  [method].flat().some((each) => each !== 'GET' && each !== 'HEAD')
-
-/** Returns what the audit shows of an HTTP request. */
-export function describeRequest(request: CallRequest): AuditedRequest {
-  const { identity, method, url } = request
-  return { identity, from: usesOperatorSocket(request) ? 'socket' : request.ip, method, url }
-}
+export const isAudited = (rule: AuditRule | null, { role }: Identity): rule is AuditRule =>
+  rule !== null && (rule.isPrivileged || role === 'operator')
 
 /** Returns the fields of an object that the audit shows, with long values shortened; `undefined` if there are none. */
 export function pick(body: unknown, fields: readonly string[]): object | undefined {

@@ -10,7 +10,8 @@ import { equal, is, match, not } from 'uvu/assert'
 import { z } from 'zod'
 import { patientLimits } from '../counter.test-support.ts'
 import { DevGroup } from '../node/dev-group.ts'
-import { defineService, query } from '../service/define-service.ts'
+import { defineService } from '../service/define-service.ts'
+import { query } from '../service/shorthand.ts'
 
 function secretBug(): never {
   throw new TypeError('secret')

@@ -1,126 +1,111 @@
-// One call of an operation, as the operation's code sees it.
+// The calls that the code of queries and commands gets. service/call.ts describes them.
 
+import { hash } from 'node:crypto'
 import type { Identity, Page } from '@quorate/client'
-import type { Caller, Commands, EventOf, Machine, StateOf } from '@quorate/core'
-import type { FastifyReply } from 'fastify'
+import type { Caller } from '@quorate/core'
+import { QuorateError, Rejection } from '@quorate/core'
 import { Scope } from '../access/prefixes.ts'
 import { callerOf } from '../access/users.ts'
-import type { CallRequest } from '../adapters/http/read-requests.ts'
-import { fillPage, type PageEntry } from '../service/pages.ts'
+import { RequestError } from '../errors.ts'
+import type { Call, QueryCall } from '../service/call.ts'
+import type { ServiceVersion } from '../service/define-service.ts'
+import type { AnyOperation } from '../service/operation.ts'
+import type { PageEntry, PageInput } from '../service/pages.ts'
+import { fillPage, listAfter } from '../service/pages.ts'
 import type { ServiceNode } from '../service/service-node.ts'
-import type { Listener, Topics } from '../service/topics.ts'
+import { checkSynchronous } from '../service/shorthand.ts'
+import type { CallRequest, CheckedCall, Peer } from './dispatcher.ts'
+import type { CallFacts } from './failures.ts'
+import type { Instance } from './services.ts'
 import { reportIfSlow } from './slow-queries.ts'
 
-/** The parts of a service on one node that all its calls share. */
-export interface Host<M extends Machine = Machine, Context = unknown> {
-  readonly node: ServiceNode<M>
-  readonly topics: Topics<EventOf<M>>
-  readonly context: Context
-}
+export const versionSwitched = (): RequestError =>
+  new RequestError(503, 'version-too-new', 'The group has just switched to another version. Ask again')
 
-export interface CallOptions {
-  /** Name of the operation. */
-  readonly name: string
-  readonly request: CallRequest
-  /** The reply to the request, or to its batch. */
-  readonly reply: FastifyReply
-  /** True if reads may return this node's own state. */
-  readonly isStale: boolean
-  /** True if the command gets the request's idempotency key. */
-  readonly isKeyed: boolean
-  /** Fires when the call must stop waiting. `null` if the operation never waits. */
-  readonly hold: AbortSignal | null
-}
-
-export class Call<M extends Machine = Machine, Context = unknown> {
-  readonly node: ServiceNode<M>
-  /** The result of the service's `setup` on this node. */
-  readonly context: Context
-  readonly topics: Topics<EventOf<M>>
-  /** The authenticated client. */
+export class ReadCall implements QueryCall {
+  readonly node: ServiceNode
+  readonly context: unknown
   readonly identity: Identity
-  readonly #options: CallOptions
+  readonly isStale: boolean
+  /** Fires when the call must stop waiting. `null` if the operation never waits. */
+  hold: AbortSignal | null = null
+  readonly #peer: Peer
+  /** Name of the operation, for reports. */
+  readonly #name: string
 
-  constructor({ node, topics, context }: Host<M, Context>, options: CallOptions) {
+  constructor(
+    { node, context, version: { machine } }: Instance,
+    { peer, isStale }: CallRequest,
+    name: string,
+  ) {
     this.node = node
     this.context = context
-    this.topics = topics
-    this.identity = options.request.identity
-    this.#options = options
+    this.identity = peer.identity
+    // While the group runs an older version, only a read can tell whether its state has this version's shape.
+    this.isStale = isStale && (machine === undefined || [0, machine.version].includes(node.replica.version))
+    this.#peer = peer
+    this.#name = name
   }
 
-  /** The client as reducers see it. */
   get caller(): Caller {
     return callerOf(this.identity)
   }
 
-  /** The header `Idempotency-Key`; `undefined` if the request has none. */
-  get idempotencyKey(): string | undefined {
-    return this.#options.request.headers['idempotency-key'] as string | undefined
+  get address(): string {
+    return this.#peer.address
   }
 
-  /** True once the client has disconnected. */
+  get credential(): string | null {
+    return this.#peer.credential
+  }
+
   get isClosed(): boolean {
-    return this.#options.reply.raw.destroyed
+    return this.#peer.isClosed
   }
 
-  /** Submits a command for the caller. Each copy of a request with an idempotency key gets the first outcome. */
-  get submit(): Commands<M> {
-    const { request, isKeyed } = this.#options
-    return this.node.submitFor(isKeyed ? request : null, this.caller)
-  }
-
-  /** Returns the names of a kind, such as `locks`, that the caller may use. */
   scope(kind: string): Scope {
     return new Scope(this.identity, kind)
   }
 
-  /** Reads as `ServiceNode.read` does, or from this node's own state if the client has asked for `stale`. */
-  async read<T>(select: (state: StateOf<M>) => T): Promise<Awaited<T>> {
-    const { isStale, name } = this.#options
-    return await this.node.readMaybeStale(isStale, reportIfSlow(this.node, name, select))
+  async read<T>(select: (state: unknown) => T): Promise<Awaited<T>> {
+    const timed = reportIfSlow(this.node, this.#name, select)
+    return await (this.isStale ? timed(this.#state) : this.node.read(timed))
   }
 
-  /**
-   * Reads one page of a list. The node serves other clients meanwhile.
-   *
-   * @param list yields the entries after the cursor of the input, such as those of a table
-   */
-  page<Item>(
-    { limit }: { readonly limit: number },
-    list: (state: StateOf<M>) => Iterable<PageEntry<Item>>,
+  page<Row, Item>(
+    { cursor, limit }: PageInput,
+    list: (state: unknown) => Iterable<PageEntry<Row>>,
+    show: (row: Row, key: string, state: unknown) => Item | undefined = (row) => row as never,
   ): Promise<Page<Item>> {
-    return this.read((state) => fillPage(this.node.yielding(list(state)), limit))
+    return this.read((state) => {
+      const entries = listAfter(list(state), cursor, (row, key) => show(row, key, state))
+      return fillPage(this.node.yielding(entries), limit)
+    })
   }
 
-  /**
-   * Waits until `isDone` accepts the selected value, or until the client's `holdMs` is over. Returns the value at that
-   * moment. It starts with this node's state, so `submit` or `read` first.
-   *
-   * @param topics `select` runs only after events with one of these topics. Default: after each change of the state
-   * @throws {TypeError} the operation does not have `waits: true`
-   */
   async until<T>(
-    select: (state: StateOf<M>) => T,
+    select: (state: unknown) => T,
     isDone: (value: T) => boolean,
     topics?: readonly string[],
   ): Promise<T> {
-    const { hold } = this.#options
+    const { hold, node } = this
     if (hold === null) throw new TypeError('An operation that uses until needs the option waits: true')
-    let value = select(this.node.state)
+    const timed = reportIfSlow(node, this.#name, select)
+    let value = timed(this.#state)
     if (isDone(value) || hold.aborted) return value
     let resume = (): void => {}
     const wake = (): void => resume()
-    const ends = topics?.map((topic) => this.topics.subscribe(topic, wake)) ?? [
-      this.node.replica.subscribe((state) => state, wake),
+    const ends = topics?.map((topic) => node.topics.subscribe(topic, wake)) ?? [
+      node.replica.subscribe((state) => state, wake),
     ]
+    ends.push(node.defer(wake))
     hold.addEventListener('abort', wake)
     try {
       do {
         await new Promise<void>((resolve) => {
           resume = resolve
         })
-        value = select(this.node.state)
+        value = timed(this.#state)
       } while (!isDone(value) && !hold.aborted)
       return value
     } finally {
@@ -128,58 +113,135 @@ export class Call<M extends Machine = Machine, Context = unknown> {
       for (const end of ends) end()
     }
   }
+
+  /** After the switch to a later version, `node.state` is the initial state. No client may take it for the truth. */
+  get #state(): unknown {
+    if (this.node.isOutdated) throw versionSwitched()
+    return this.node.state
+  }
 }
 
-/** The call of a watch, which lasts until its stream closes. */
-export class WatchCall<M extends Machine = Machine, Context = unknown> extends Call<M, Context> {
-  readonly #stream: StreamHandle
+type Retry = NonNullable<AnyOperation['retry']>
 
-  constructor(host: Host<M, Context>, options: CallOptions, stream: StreamHandle) {
-    super(host, options)
-    this.#stream = stream
+/** For each node, settles when the retries that are due so far have their outcomes. */
+const lastRetries = new WeakMap<ServiceNode, Promise<unknown>>()
+
+const submitters: ProxyHandler<CommandCall> = {
+  // `await` looks up `then` on any object.
+  get: (call, name) =>
+    typeof name === 'symbol' || name === 'then'
+      ? undefined
+      : (input: unknown) => call.submitCommand(name, input),
+}
+
+export class CommandCall extends ReadCall implements Call {
+  readonly idempotencyKey: string | undefined
+  readonly #statuses: ServiceVersion['statuses']
+  readonly #checked: CheckedCall | null
+  readonly #idempotency: CallRequest['idempotency']
+  #submissions = 0
+  /** Number of commands that were applied, or still may be. */
+  #effective = 0
+
+  /** @param checked `null` in a hand-written route */
+  constructor(instance: Instance, request: CallRequest, checked: CheckedCall | null) {
+    super(instance, request, checked?.name ?? 'routes')
+    this.idempotencyKey = request.idempotency?.key
+    this.#statuses = instance.version.statuses
+    this.#checked = checked
+    this.#idempotency = checked?.operation.idempotent ? undefined : request.idempotency
   }
 
-  /** Tells the node that the feed may have new values. */
-  readonly wake = (): void => this.#stream.wake()
-
-  /** Runs a function when the stream closes, as in `call.defer(replica.subscribe(select, call.wake))`. */
-  defer(end: () => void): void {
-    this.#stream.ends.push(end)
+  get submit(): Call['submit'] {
+    return new Proxy(this, submitters)
   }
 
-  /** Calls the listener for each event with this topic, until the stream closes. */
-  subscribe(topic: string, listener: Listener<EventOf<M>>): void {
-    this.defer(this.topics.subscribe(topic, listener))
-  }
-
-  /** Returns a bounded set for news that the state does not show, such as the names of what has changed. */
-  collect<Item>(): Collector<Item> {
-    let items: Set<Item> | null = null
+  /** The facts that decide the outcome of a failure. */
+  get facts(): CallFacts {
     return {
-      add: (item) => {
-        if (item === null || items?.add(item).size === collectedMax) items = null
-        this.wake()
-      },
-      take() {
-        const taken = items && [...items]
-        items = new Set()
-        return taken
-      },
+      statuses: this.#statuses,
+      hasKey: this.idempotencyKey !== undefined,
+      isRemembered: this.#idempotency !== undefined && this.#submissions > 0,
+      mayHaveApplied: this.#effective > 0,
     }
   }
+
+  /** Code that has returned may have changed anything, even without `submit`. */
+  noteSuccess(): void {
+    this.#effective += 1
+  }
+
+  submitCommand(name: string, input: unknown): Promise<unknown> {
+    const position = this.#submissions++
+    const retry = this.#checked?.operation.retry
+    if (retry === undefined) return this.#submit(name, input, position)
+    return this.#submitWhenAllowed(retry, (retryOn) => this.#submit(name, input, position, retryOn))
+  }
+
+  async #submit(name: string, input: unknown, position: number, retryOn?: string): Promise<unknown> {
+    const checked = this.#checked
+    const idempotency = this.#idempotency && {
+      client: this.identity.name,
+      key: deriveKey(this.#idempotency.key, position),
+      notAfterMs: this.#idempotency.notAfterMs,
+      // The request as the client sent it: a schema or the code may add another random value to each copy.
+      fingerprint: checked === null ? undefined : [checked.name, checked.input.given],
+      retryOn,
+    }
+    const submit = Reflect.get(
+      this.node.submitWith({ idempotency, caller: this.caller, isParsed: true }),
+      name,
+    )
+    this.#effective += 1
+    try {
+      return await submit(input)
+    } catch (error) {
+      if (!(error instanceof QuorateError) || error.outcome !== 'unknown') this.#effective -= 1
+      throw error
+    }
+  }
+
+  /**
+   * All attempts share one idempotency key, and the group remembers the rejection only of the last one (R10.8). So a
+   * client that retries gets an earlier success immediately, and no copy succeeds after the client was told otherwise.
+   */
+  async #submitWhenAllowed(
+    { on, when }: Retry,
+    submit: (retryOn?: string) => Promise<unknown>,
+  ): Promise<unknown> {
+    const { node, caller } = this
+    const { name, input } = this.#checked as CheckedCall
+    const hold = this.hold as AbortSignal
+    let triedState: unknown
+    // If `when` disagrees with the reducer, the same state must not cause attempts without end.
+    const isDue = (state: unknown): boolean =>
+      state !== triedState && checkSynchronous(name, when(state, input.parsed, caller))
+    const attempt = async (): Promise<{ readonly result: unknown } | null> => {
+      triedState = node.state
+      try {
+        return { result: await submit(on) }
+      } catch (error) {
+        if (error instanceof Rejection && error.code === on) return null
+        throw error
+      }
+    }
+    let success = hold.aborted ? null : await attempt()
+    while (success === null && !hold.aborted) {
+      await this.until(isDue, Boolean)
+      if (hold.aborted) break
+      // The waiting calls take turns. Otherwise, one new task would cost a command for each idle worker.
+      const turn = (lastRetries.get(node) ?? Promise.resolve()).then(() =>
+        !hold.aborted && isDue(node.state) ? attempt() : null,
+      )
+      lastRetries.set(node, Promise.allSettled([turn]))
+      success = await turn
+    }
+    if (success !== null) return success.result
+    if (this.isClosed) throw new QuorateError('Aborted', 'The client has disconnected')
+    return submit()
+  }
 }
 
-/** If a client has this many unread items, they are dropped. */
-const collectedMax = 256
-
-export interface Collector<Item> {
-  /** Adds an item, and wakes the feed. `null` says that items were missed. */
-  add(item: Item | null): void
-  /** Removes and returns the items. Returns `null` at first, and if some were missed: the client must read the state. */
-  take(): Item[] | null
-}
-
-export interface StreamHandle {
-  wake(): void
-  readonly ends: (() => void)[]
-}
+/** Each command of a call has its own key. The keys of clients have no spaces, so they cannot be the same. */
+const deriveKey = (key: string, position: number): string =>
+  position === 0 ? key : `${position} ${hash('sha256', key, 'base64url')}`

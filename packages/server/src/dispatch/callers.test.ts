@@ -8,6 +8,7 @@ import { z } from 'zod'
 import { patientLimits } from '../counter.test-support.ts'
 import { DevGroup } from '../node/dev-group.ts'
 import { defineService } from '../service/define-service.ts'
+import { query } from '../service/shorthand.ts'
 
 const machine = defineMachine({
   name: 'callers',
@@ -31,16 +32,14 @@ const service = defineService({
   },
   commands: { who: 'client', reset: 'operator' },
   queries: {
-    me: (_state, _, caller) => caller,
+    me: query(z.void(), (_state, _, caller) => caller, { names: 'scoped' }),
     count({ count }, _, { role }) {
       if (role !== 'operator') throw new Rejection('not-for-you', 'Only for operators')
       return count
     },
   },
   watches: { me: (_state, _, caller) => caller.name },
-  open: ['me'],
-  results: { count: z.int() },
-  setup: (app) => void app.get('/own', { config: { role: 'reader' } }, () => ({})),
+  routes: (app) => void app.get('/own', { config: { role: 'reader' } }, () => ({})),
 })
 
 const test = suite<{ group: DevGroup<typeof machine> }>('callers')
@@ -103,9 +102,9 @@ test('a user reaches no route outside of the definition, neither alone nor in a 
     '/batch',
     '/commands/reset',
     '/commands/who',
+    '/queries/admin/time',
     '/queries/count',
     '/queries/me',
-    '/time',
   ])
   await using user = as(group, 'jwt-ann')
   equal([await codeOf(user.submit.reset()), await codeOf(user.query.count())], ['forbidden', 'not-for-you'])

@@ -3,9 +3,9 @@ import type { Readable } from 'node:stream'
 import { mock } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
 import type { Replica } from '@quorate/core'
-import type { FastifyReply, FastifyRequest } from 'fastify'
 import { test } from 'uvu'
-import { equal, is, throws } from 'uvu/assert'
+import { equal, is } from 'uvu/assert'
+import { anybody } from '../access/admission.ts'
 import { FairScheduler } from '../overload/fair-scheduler.ts'
 import { defaultHttpLimits, type HttpLimits } from '../overload/limits.ts'
 import { type EventFeed, EventStreams } from './event-streams.ts'
@@ -15,18 +15,7 @@ const streamsOf = (limits: Partial<HttpLimits> = {}): EventStreams =>
 
 /** Opens a stream, and returns it as a client would read it. */
 function open(feed: (wake: () => void) => EventFeed, streams = streamsOf()): Readable {
-  const request = {
-    raw: {},
-    identity: { name: 'reader' },
-    routeOptions: { config: {} },
-  } as unknown as FastifyRequest
-  let stream: unknown
-  const reply = {
-    headers: () => reply,
-    send: (given: unknown) => (stream = given),
-  } as unknown as FastifyReply
-  streams.send(request, reply, feed, { needsMajority: false })
-  return stream as Readable
+  return streams.open({ identity: anybody, client: '' }, feed, false)
 }
 
 /** Opens a stream whose events the test emits. */
@@ -118,15 +107,6 @@ test('a stream that is opened while the node shuts down ends at once', async () 
   const stream = open(() => ({ next: () => '', close() {} }), streams)
   stream.resume()
   await once(stream, 'end')
-})
-
-test('a refused stream does not count towards the limit of its client', () => {
-  const streams = streamsOf({ streamsPerClientMax: 1 })
-  const refuse = (): never => {
-    throw new Error('too many')
-  }
-  for (let count = 0; count < 2; count++) throws(() => open(refuse, streams), /^too many$/)
-  open(() => ({ next: () => '', close() {} }), streams).destroy()
 })
 
 test.run()

@@ -3,11 +3,10 @@
 
 import { Readable } from 'node:stream'
 import type { Replica } from '@quorate/core'
-import type { FastifyReply, FastifyRequest } from 'fastify'
-import { findClient } from '../adapters/http/bound-clients.ts'
-import { RequestError } from '../adapters/http/failures.ts'
+import { RequestError } from '../errors.ts'
 import type { FairScheduler } from '../overload/fair-scheduler.ts'
 import { type HttpLimits, Quota } from '../overload/limits.ts'
+import type { Peer } from './dispatcher.ts'
 
 /** Formats one server-sent event. */
 export const eventText = (name: string, data: unknown): string =>
@@ -23,21 +22,6 @@ export interface EventFeed {
   /** Called when the stream ends: the client has disconnected or is no longer admitted, or this node shuts down. */
   close(): void
 }
-
-export interface StreamOptions {
-  /**
-   * True if the events must be up to date. The client then receives only one event, `no-quorum`, while this node has
-   * no majority. Default: true.
-   */
-  readonly needsMajority?: boolean
-}
-
-/** These headers stop proxies from buffering a stream: nginx would delay events for minutes. */
-const headers = {
-  'content-type': 'text/event-stream',
-  'cache-control': 'no-store, no-transform',
-  'x-accel-buffering': 'no',
-} as const
 
 /** The event streams of a node. */
 export class EventStreams {
@@ -64,37 +48,28 @@ export class EventStreams {
   }
 
   /**
-   * Responds to a request with server-sent events.
+   * Returns the events of a feed as a stream. The adapter destroys it when the client has gone.
    *
-   * @param open returns the feed for this client. The feed must call `wake` when it has new events. `open` can
-   *   throw a `RequestError` to reject the stream
+   * @param open returns the feed for this client. The feed must call `wake` when it has new events
+   * @param needsMajority true if the events must be up to date. The client then receives only one event, `no-quorum`,
+   *   while this node has no majority
    * @throws {RequestError} `too-many-streams`
    */
-  send(
-    request: FastifyRequest,
-    reply: FastifyReply,
+  open(
+    { identity, client }: Pick<Peer, 'identity' | 'client'>,
     open: (wake: () => void) => EventFeed,
-    { needsMajority = true }: StreamOptions = {},
-  ): FastifyReply {
-    // Without the empty stream, Fastify would send `content-length: 0`.
-    if (request.method === 'HEAD') return reply.headers(headers).send(Readable.from([]))
-    const giveBack = this.#quota.take(request.identity.name)
-    try {
-      const client = findClient(request)
-      const schedule = (task: () => void): void => this.#scheduler.run(client, 'begin', task)
-      const stream = new EventStream(open, schedule, this.#charge, needsMajority ? this.#replica : null)
-      this.#open.add(stream)
-      stream.once('close', () => {
-        this.#open.delete(stream)
-        giveBack()
-      })
-      if (this.#hasEnded) stream.finish()
-      return reply.headers(headers).send(stream)
-    } catch (error) {
-      // `open` has rejected the stream.
+    needsMajority: boolean,
+  ): Readable {
+    const giveBack = this.#quota.take(identity.name)
+    const schedule = (task: () => void): void => this.#scheduler.run(client, 'begin', task)
+    const stream = new EventStream(open, schedule, this.#charge, needsMajority ? this.#replica : null)
+    this.#open.add(stream)
+    stream.once('close', () => {
+      this.#open.delete(stream)
       giveBack()
-      throw error
-    }
+    })
+    if (this.#hasEnded) stream.finish()
+    return stream
   }
 
   /** Ends all streams after their clients have received what is buffered. Later streams end immediately. */

@@ -2,7 +2,7 @@
 // states in its history. So a client only needs to know its position in the log: any node can continue from there.
 
 import { type History, type HistoryEntry, type ReadonlyTable, type Replica, Table } from '@quorate/core'
-import { RequestError } from '../adapters/http/failures.ts'
+import { RequestError } from '../errors.ts'
 import { type EventFeed, eventText } from './event-streams.ts'
 import { TurnCache } from './turn-cache.ts'
 

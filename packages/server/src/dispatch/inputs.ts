@@ -1,23 +1,9 @@
-// The inputs of derived routes: how a request's JSON becomes a value, and how OpenAPI describes it.
+// The inputs of operations: how a request's JSON becomes a value.
 
-import { type Codec, fromPlainForm, plainJson, typedJson } from '@quorate/client/base'
+import { type Codec, fromPlainForm, plainJson } from '@quorate/client/base'
 import { parseInput as parseWithSchema, QuorateError, type Schema } from '@quorate/core'
-import type { z } from 'zod'
-import { RequestError, ServiceBug } from '../adapters/http/failures.ts'
-import type { CallRequest } from '../adapters/http/read-requests.ts'
-
-/** The type of a request's body also decides the format of the response. */
-export const chooseCodec = ({ headers }: CallRequest): Codec =>
-  headers['content-type']?.startsWith(typedJson.mediaType) ? typedJson : plainJson
-
-/** @throws {RequestError} `bad-request` */
-export function decodeBody(request: CallRequest): unknown {
-  try {
-    return chooseCodec(request).decode(request.body)
-  } catch (error) {
-    throw new RequestError(400, 'bad-request', (error as Error).message)
-  }
-}
+import { RequestError, ServiceBug } from '../errors.ts'
+import type { CallRequest } from './dispatcher.ts'
 
 /** The input of a request. */
 export interface Input {
@@ -26,25 +12,28 @@ export interface Input {
    * same holds for the other types that JSON lacks.
    */
   readonly given: unknown
-  /** Returns the input as its schema parses it. The schema runs only once. @throws as `parseInput` */
-  parse(): unknown
+  /** The input as its schema has parsed it. */
+  readonly parsed: unknown
 }
 
-/** @throws {RequestError} `bad-request` */
-export function readInput(request: CallRequest, name: string, schema: Schema | null): Input {
-  const given = decodeBody(request)
+/** @throws {RequestError} `bad-request`, and as `parseInput` */
+export function readInput({ codec, body }: CallRequest, name: string, schema: Schema | null): Input {
+  const given = decode(codec, body)
   if (schema === null && given !== undefined)
     throw new RequestError(400, 'bad-request', `'${name}' takes no input. Send no body`)
-  const isPlain = schema !== null && chooseCodec(request) === plainJson
+  if (schema === null) return { given, parsed: undefined }
+  if (codec !== plainJson) return { given, parsed: parseInput(schema, name, given) }
   // The decoded copy would hide a number that is too large, such as 1e999, as `null`.
-  const root: Root = isPlain ? restoreTypes(request.body, name, schema) : { input: given }
-  return {
-    given: root.input,
-    parse() {
-      if (root.failure !== undefined) throw root.failure
-      root.parsed ??= { value: schema === null ? undefined : parseInput(schema, name, root.input) }
-      return root.parsed.value
-    },
+  const { input, parsed, failure } = restoreTypes(body, name, schema)
+  if (failure !== undefined) throw failure
+  return { given: input, parsed: parsed === undefined ? parseInput(schema, name, input) : parsed.value }
+}
+
+function decode(codec: Codec, body: unknown): unknown {
+  try {
+    return codec.decode(body)
+  } catch (error) {
+    throw new RequestError(400, 'bad-request', (error as Error).message)
   }
 }
 
@@ -63,7 +52,7 @@ export function parseInput(schema: Schema, name: string, input: unknown): unknow
   }
 }
 
-export const schemaFailed = (name: string, cause: unknown): ServiceBug =>
+const schemaFailed = (name: string, cause: unknown): ServiceBug =>
   new ServiceBug(
     500,
     'schema-failed',
@@ -152,52 +141,4 @@ function partOf(whole: unknown, key: unknown): unknown {
   return Object.hasOwn(whole ?? {}, key as string)
     ? (whole as Record<string, unknown>)[key as string]
     : undefined
-}
-
-/** The plain JSON of zod's types for which JSON Schema has none. */
-const plainForms: Readonly<Record<string, object>> = {
-  date: { type: 'string', format: 'date-time' },
-  bigint: { type: 'string', pattern: '^-?\\d+$' },
-  map: {
-    type: 'array',
-    items: { type: 'array', minItems: 2, maxItems: 2 },
-    description: 'Pairs of key and value',
-  },
-  set: { type: 'array' },
-}
-
-const zodOptions: z.core.ToJSONSchemaParams = {
-  unrepresentable: 'any',
-  override({ zodSchema: { _zod: zod }, jsonSchema }) {
-    const isBytes = (zod.bag as { Class?: unknown }).Class === Uint8Array
-    Object.assign(jsonSchema, isBytes ? { type: 'string', format: 'byte' } : plainForms[zod.def.type])
-  },
-}
-
-/** Returns whether a schema is `z.void()`. JSON Schema would describe it as any value. */
-export const isVoid = (schema: Schema): boolean => (schema as Partial<z.ZodType>).def?.type === 'void'
-
-type Side = 'input' | 'output'
-
-interface DescribedSchema {
-  readonly jsonSchema?: Record<Side, (options: object) => object>
-}
-
-/** Returns the JSON Schema of an input or a result. It allows anything if the schema's library cannot describe it. */
-export function describeSchema(schema: Schema, side: Side): object {
-  const unknown = (why: string): object => ({
-    description: `The schema of this value cannot be shown: ${why}`,
-  })
-  const { jsonSchema, vendor } = schema['~standard'] as DescribedSchema & Schema['~standard']
-  if (jsonSchema === undefined) return unknown(`${vendor} does not implement Standard JSON Schema`)
-  try {
-    const options = { target: 'draft-2020-12', ...(vendor === 'zod' && { libraryOptions: zodOptions }) }
-    const { $schema: _, ...described } = jsonSchema[side](options) as { readonly $schema?: string }
-    // Its references would start at the root of the OpenAPI document.
-    return JSON.stringify(described).includes('"$ref":')
-      ? unknown('it refers to other schemas, or to itself')
-      : described
-  } catch (error) {
-    return unknown((error as Error).message)
-  }
 }

@@ -2,8 +2,9 @@
 
 import { declareEvents, defineMachine, Table } from '@quorate/core'
 import { z } from 'zod'
-import { allow } from '../access/rules.ts'
-import { defineService, query } from '../service/define-service.ts'
+import { allow } from '../adapters/http/access.ts'
+import { defineService } from '../service/define-service.ts'
+import { query } from '../service/shorthand.ts'
 
 const typed = z.object({
   date: z.date(),
@@ -59,7 +60,7 @@ export const notes = defineService({
     put: 'client',
     remove: 'client',
     count: 'client',
-    echo: 'client',
+    echo: { role: 'client', result: typed },
     climb: 'client',
     clear: 'operator',
   },
@@ -69,7 +70,8 @@ export const notes = defineService({
       (_, host) => host,
     ),
     note: query(z.string(), (state, key) => state.notes.get(key)),
-    size: (state) => state.notes.size,
+    size: query(z.void(), (state) => state.notes.size, { result: z.int() }),
+    firstKey: query(z.void(), (state) => state.notes.first()?.[0], { result: z.string().optional() }),
     table: (state) => state.notes,
   },
   watches: {
@@ -81,7 +83,7 @@ export const notes = defineService({
       return notes.size
     },
   },
-  results: { echo: typed, size: z.int(), note: z.string().optional() },
   events: 'client',
-  setup: (app, node) => void app.get('/count', allow('reader'), () => node.read(({ count }) => ({ count }))),
+  routes: (app, { node }) =>
+    void app.get('/count', allow('reader'), () => node.read(({ count }) => ({ count }))),
 })

@@ -11,7 +11,8 @@ import { runCli } from '../cli/command-line/index.ts'
 import { serveCommand } from '../cli/serve.ts'
 import { addVerbs } from '../cli/verbs.ts'
 import { patientLimits } from '../counter.test-support.ts'
-import { DevGroup, defineService, operationsOf, pageFields, pageLengthMax, pageOf } from '../index.ts'
+import { DevGroup, defineService, operationsOf, pageFields, pageOf } from '../index.ts'
+import { pageLengthMax } from '../service/pages.ts'
 
 const machine = defineMachine({
   name: 'mail',
@@ -49,11 +50,11 @@ const count = (list: readonly string[], item: string): number => list.filter((ea
 
 const deliveries = { started: 0, mayFinish: false }
 
-const define = operationsOf<typeof machine, { readonly nodeid: number }>()
+const define = operationsOf<typeof machine, { readonly nodeid: number }, 'keys'>()
 const letter = z.object({ key: z.string(), text: z.string() })
 const common = { summary: 'Serves a test', role: 'reader' } as const
 
-const operations = {
+const commands = {
   send: define.command({
     ...common,
     role: 'client',
@@ -61,6 +62,9 @@ const operations = {
     result: z.object({ sent: z.int(), node: z.int() }),
     run: async (key, call) => ({ sent: await call.submit.post([key]), node: call.context.nodeid }),
   }),
+}
+
+const queries = {
   receive: define.query({
     ...common,
     waits: true,
@@ -94,6 +98,9 @@ const operations = {
     result: z.int(),
     run: (number) => (number < 0 ? fail('run') : number / 2),
   }),
+}
+
+const watches = {
   tail: define.watch({
     ...common,
     input: z.object({ prefix: z.string(), after: z.string().optional() }),
@@ -145,11 +152,13 @@ function fail(where: string): never {
 const service = defineService({
   machine,
   namespace: 'mail',
-  commands: { post: 'client', remove: 'client', deliver: 'client' },
-  operations,
+  commands: { ...commands, post: 'client', remove: 'client', deliver: 'client' },
+  queries,
+  watches,
+  prefixKinds: ['keys'],
   topics: ({ key }) => (key === 'poison' ? fail('topics') : [key, 'all']),
   statuses: { 'not-found': 404 },
-  setup: (_, { nodeid }) => ({ nodeid }),
+  setup: ({ nodeid }) => ({ nodeid }),
   concurrency: { deliver: 2 },
   perform: {
     async deliver() {
@@ -390,8 +399,13 @@ test('concurrency limits the effects that each node performs', async ({ client, 
 
 test("the CLI of a user's service has the command status", async ({ group }) => {
   await eventually(() => group.node(1).service.status.standing.ok)
-  const cli = serveCommand({ ...service, name: 'mail', port: 8080, description: 'Delivers letters.' })
-  addVerbs(cli, service, { port: 8080, group: 'mail', prefixKinds: [] })
+  const cli = serveCommand({
+    service: () => service,
+    name: 'mail',
+    port: 8080,
+    description: 'Delivers letters.',
+  })
+  addVerbs(cli, service, { port: 8080, group: 'mail' })
   const { write } = process.stdout
   let output = ''
   process.stdout.write = (text: string | Uint8Array, done?: unknown) => {

@@ -1,23 +1,22 @@
-import { EventEmitter, once } from 'node:events'
+import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { QuorateError, Rejection } from '@quorate/core'
-import type { FastifyReply } from 'fastify'
 import { test } from 'uvu'
 import { equal } from 'uvu/assert'
 import { defaultHttpLimits } from '../overload/limits.ts'
 import { Polls } from './polls.ts'
 
 const identity = { name: 'ann', role: 'client', prefixes: null, isProven: true } as const
-const reply = { raw: new EventEmitter() } as unknown as FastifyReply
+const peer = { identity, isClosed: false, onClose: () => () => {} }
 
-test('if the majority is lost while the answer to a POST is delayed, the outcome of the request is unknown', async () => {
+test('if the majority is lost while the answer to a command is delayed, the outcome of the request is unknown', async () => {
   const polls = new Polls(
     () => defaultHttpLimits,
     () => true,
   )
-  const outcomes = ['GET', 'POST'].map((method) =>
+  const outcomes = [false, true].map((isCommand) =>
     polls
-      .hold({ identity, method }, reply, 60_000, (signal) => once(signal, 'abort'))
+      .hold(peer, isCommand, 60_000, (signal) => once(signal, 'abort'))
       .catch(({ outcome }: QuorateError) => outcome),
   )
   polls.fail(new QuorateError('NoQuorum', 'No majority', { outcome: 'unapplied' }))
@@ -30,7 +29,7 @@ test('an answer that is due while the majority is missing waits until the majori
     () => defaultHttpLimits,
     () => hasMajority,
   )
-  const response = polls.hold({ identity, method: 'POST' }, reply, 1, async (signal) => {
+  const response = polls.hold(peer, true, 1, async (signal) => {
     await once(signal, 'abort')
     return 'waiting'
   })
@@ -44,7 +43,7 @@ test('an answer that is due fails if the majority stays away', async () => {
     () => ({ ...defaultHttpLimits, deadlineMs: 60 }),
     () => false,
   )
-  const response = polls.hold({ identity, method: 'GET' }, reply, 1, (signal) => once(signal, 'abort'))
+  const response = polls.hold(peer, false, 1, (signal) => once(signal, 'abort'))
   equal(await response.catch(({ code }) => code), 'NoQuorum')
 })
 
@@ -55,7 +54,7 @@ test('a delayed answer is not taken from the empty state of a replica that start
       () => defaultHttpLimits,
       () => false,
     )
-    const response = polls.hold({ identity, method: 'GET' }, reply, 60_000, async (signal) => {
+    const response = polls.hold(peer, false, 60_000, async (signal) => {
       await once(signal, 'abort')
       return act()
     })

@@ -2,9 +2,9 @@
 // the node shuts down.
 
 import { QuorateError } from '@quorate/core'
-import type { FastifyReply, FastifyRequest } from 'fastify'
-import { RequestError } from '../adapters/http/failures.ts'
+import { RequestError } from '../errors.ts'
 import { type HttpLimits, Quota } from '../overload/limits.ts'
+import type { Peer } from './dispatcher.ts'
 
 const atOnce = AbortSignal.abort()
 
@@ -42,16 +42,16 @@ export class Polls {
    *
    * @param act waits for news, and returns the response. When the signal fires, it must stop waiting
    * @throws {RequestError} `too-many-polls`
-   * @throws {QuorateError} this node has lost its majority meanwhile. The outcome of a POST is then `unknown`
+   * @throws {QuorateError} this node has lost its majority meanwhile. The outcome of a command is then `unknown`
    */
   async hold<T>(
-    { identity, method }: Pick<FastifyRequest, 'identity' | 'method'>,
-    reply: FastifyReply,
+    peer: Pick<Peer, 'identity' | 'isClosed' | 'onClose'>,
+    isCommand: boolean,
     holdMs: number,
     act: (signal: AbortSignal) => T | Promise<T>,
   ): Promise<T> {
     if (holdMs === 0 || this.#hasEnded) return act(atOnce)
-    const giveBack = this.#quota.take(identity.name)
+    const giveBack = this.#quota.take(peer.identity.name)
     const controller = new AbortController()
     const { signal } = controller
     const end = (): void => controller.abort()
@@ -62,17 +62,16 @@ export class Polls {
     }
     let timer = setTimeout(expire, holdMs)
     this.#open.add(controller)
-    // Listen to the reply: the request itself is closed as soon as it has been read.
-    reply.raw.once('close', end)
-    if (reply.raw.destroyed) end()
+    const stopListening = peer.onClose(end)
+    if (peer.isClosed) end()
     try {
       return await act(signal)
     } finally {
       clearTimeout(timer)
-      reply.raw.off('close', end)
+      stopListening()
       this.#open.delete(controller)
       giveBack()
-      if (signal.aborted) this.#checkMajority(signal.reason, method)
+      if (signal.aborted) this.#checkMajority(signal.reason, isCommand)
     }
   }
 
@@ -80,11 +79,11 @@ export class Polls {
    * Throws if this node has lost its majority, whatever `act` has returned or thrown. The replica may be starting over
    * with an empty state. `act` may then report that a session or lock does not exist, although the group still has it.
    */
-  #checkMajority(reason: unknown, method: string): void {
+  #checkMajority(reason: unknown, isCommand: boolean): void {
     const isLost = reason instanceof QuorateError
     if (!isLost && this.#hasMajority()) return
     const { code, message } = isLost ? reason : new QuorateError('NoQuorum', 'This node has no majority')
-    throw new QuorateError(code, message, { outcome: method === 'POST' ? 'unknown' : 'unapplied' })
+    throw new QuorateError(code, message, { outcome: isCommand ? 'unknown' : 'unapplied' })
   }
 
   /** Fails all waiting requests with this error. */

@@ -73,10 +73,12 @@ async function status(
   nodeid: number,
   path: string,
   method = 'POST',
+  input?: object,
 ): Promise<number> {
   const response = await fetch(group.url(nodeid) + path, {
     method,
-    headers: { authorization: 'Bearer secret' },
+    headers: { authorization: 'Bearer secret', 'content-type': 'application/json' },
+    body: JSON.stringify(input),
   })
   await response.body?.cancel()
   return response.status
@@ -84,17 +86,27 @@ async function status(
 
 test('the routes that every service has work meanwhile', async ({ group }) => {
   const { app, replica } = group.node(2)
-  const paths = Object.entries(app.swagger().paths ?? {}).filter(
-    ([path, { get }]) => get && !path.startsWith('/queries/') && !['/tls/ca', '/machine/rows'].includes(path),
-  )
-  ok(paths.length > 10)
-  for (const [path] of paths) {
-    const url = path
-      .replace('{name}', 'http.deadlineMs')
-      .replace('{nodeid}', '1')
-      .replace('{index}', `${replica.history.last}`)
-    is(await status(group, 2, url, 'GET'), 200, url)
+  const inputs: Record<string, object> = {
+    getDrain: { node: 1 },
+    setting: { name: 'http.deadlineMs' },
+    logState: { index: replica.history.last },
   }
+  // The machine has no table.
+  const queries = Object.keys(app.swagger().paths ?? {}).flatMap(
+    (path) => /^.queries.admin.(?!rows)(.*)/.exec(path)?.[1] ?? [],
+  )
+  ok(queries.length > 10)
+  for (const name of queries)
+    is(await status(group, 2, `/queries/admin/${name}`, 'POST', inputs[name]), 200, name)
+  for (const path of [
+    '/healthz',
+    '/readyz',
+    '/metrics',
+    '/backup',
+    '/watches/admin/status',
+    '/watches/admin/log',
+  ])
+    is(await status(group, 2, path, 'GET'), 200, path)
 })
 
 test('without the previous service, the node sends its callers to others', async ({ group }) => {
@@ -111,7 +123,7 @@ test('with it, the node answers as the old service, and a key survives the switc
   await group.restart(3, withPrevious)
   equal([await client.submit.double(), await add(), await client.query.sum()], [10n, 5, 10])
   is(await status(group, 1, '/commands/reset'), 404)
-  const events: GroupEvent[] = (await group.node(1).app.inject('/timeline')).json()
+  const events: GroupEvent[] = (await group.node(1).app.inject('/queries/admin/timeline')).json().result
   equal(
     events.filter(({ kind }) => kind === 'migration').map(({ facts }) => facts),
     [{ from: 1, to: 2 }],

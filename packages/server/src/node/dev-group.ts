@@ -4,7 +4,8 @@
 import { type Machine, MemoryNetwork, type Transport } from '@quorate/core'
 import type { TokenOptions } from '../access/identities.ts'
 import { generateToken } from '../access/tokens.ts'
-import { type NodeOptions, type OpenNode, openNode, type Service } from './node.ts'
+import type { Service } from '../service/define-service.ts'
+import { type NodeOptions, type OpenNode, openNode } from './node.ts'
 
 export interface DevOptions
   extends Omit<NodeOptions, 'group' | 'transport' | 'voters' | 'storage' | 'signal'> {

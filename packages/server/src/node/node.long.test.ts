@@ -14,21 +14,24 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { TLSSocket } from 'node:tls'
 import { Nodes } from '@quorate/client/base'
 import { FileMap } from '@quorate/cmap-config'
-import { combine, defineMachine, MemoryNetwork } from '@quorate/core'
+import { defineMachine, MemoryNetwork } from '@quorate/core'
 import { pino } from 'pino'
 import { suite } from 'uvu'
 import { equal, is, match, throws, unreachable } from 'uvu/assert'
+import { countPolls } from '../../../../test/support/count-polls.ts'
 import { certify } from '../../../../test/support/self-signed-certificate.ts'
-import { allow } from '../access/rules.ts'
+import { allow } from '../adapters/http/access.ts'
 import type { Routes } from '../adapters/http/schemas.ts'
 import { Tls } from '../adapters/tls/files.ts'
 import {
   type CounterGroup,
   counter,
-  counterRoutes,
+  counterService,
   openCounters,
   patientLimits,
 } from '../counter.test-support.ts'
+import { combineServices } from '../service/combine-services.ts'
+import { defineService } from '../service/define-service.ts'
 import { DevGroup, type DevOptions } from './dev-group.ts'
 import { openNode } from './node.ts'
 
@@ -68,7 +71,7 @@ async function setDeadline(context: Context, deadlineMs: number): Promise<void> 
 }
 
 async function untilPolling({ group }: Context, nodeid: number, count: number): Promise<void> {
-  while (group?.node(nodeid).service.polls.count !== count) await sleep(2)
+  while (group && (await countPolls(group.node(nodeid))) !== count) await sleep(2)
 }
 
 const add = (url: string, by = 1): Promise<Response> =>
@@ -85,7 +88,7 @@ const errorOf = async (response: Response): Promise<any> =>
 test('a delayed answer is given up when its client disconnects', async (context) => {
   const url = (await context.open()).url(1)
   const client = new AbortController()
-  const response = fetch(`${url}/value?holdMs=50000`, { signal: client.signal })
+  const response = fetch(`${url}/queries/counted?holdMs=50000`, { signal: client.signal })
   await untilPolling(context, 1, 1)
   client.abort()
   is(await response.then(Boolean, () => false), false)
@@ -97,7 +100,7 @@ test('many requests on one connection leave no listeners behind', async (context
   const warn = (warning: Error): void => void warnings.push(warning)
   process.on('warning', warn)
   const url = (await context.open()).url(1)
-  for (let n = 0; n < 30; n++) await (await fetch(`${url}/value?holdMs=1`)).text()
+  for (let n = 0; n < 30; n++) await (await fetch(`${url}/queries/counted?holdMs=1`)).text()
   process.off('warning', warn)
   equal(warnings, [])
 })
@@ -105,8 +108,8 @@ test('many requests on one connection leave no listeners behind', async (context
 test('without a majority, commands and long polls fail, and stale reads are marked', async (context) => {
   const group = await context.open()
   const url = group.url(3)
-  const waits = fetch(`${url}/value?holdMs=50000`)
-  const stream = await fetch(`${url}/changes`)
+  const waits = fetch(`${url}/queries/counted?holdMs=50000`)
+  const stream = await fetch(`${url}/watches/changes`)
   await untilPolling(context, 3, 1)
   await setDeadline(context, 200)
   group.network.partition([[1, 2], [3]])
@@ -167,7 +170,7 @@ test('a command right after the loss of the majority fails within its deadline',
 test('a node that shuts down answers its waiting clients, and accepts no more', async (context) => {
   const group = await context.open()
   const url = group.url(1)
-  const waits = fetch(`${url}/value?holdMs=50000&stale=true`)
+  const waits = fetch(`${url}/queries/counted?holdMs=50000&stale=true`)
   await untilPolling(context, 1, 1)
   await group.node(1).close()
   const { status, headers } = await waits
@@ -204,8 +207,8 @@ test('a second call of close also waits until the node is closed', async (contex
 test('a node without a URL (its IPv6 address has a zone) still shows its status, and refuses unknown host names', async (context) => {
   const group = await context.open({ host: '0.0.0.0', addresses: ['fe80::1%eth0'] })
   const { app } = group.node(1)
-  const { statusCode, payload } = await app.inject('/status')
-  equal([statusCode, JSON.parse(payload).nodes[0].url], [200, null])
+  const { statusCode, payload } = await app.inject('/queries/admin/status')
+  equal([statusCode, JSON.parse(payload).result.nodes[0].url], [200, null])
   is((await app.inject({ url: '/value', headers: { host: 'other.example' } })).statusCode, 403)
 })
 
@@ -278,7 +281,7 @@ test('over TLS, a long answer is sent in short parts, so that the node does not 
   const routes = (app: Routes): void =>
     void app.get('/long', allow('reader'), (_, reply) => reply.type('text/plain').send('x'.repeat(length)))
   const tls = new Tls(certify(context.folder, 'slow'))
-  const node = await openNode({ machine: counter, routes }, { ...alone(), tls })
+  const node = await openNode(defineService({ machine: counter, routes }), { ...alone(), tls })
   try {
     const arrival = once(node.app.server, 'request')
     const asked = request(`${await node.listen(0)}/long`, { rejectUnauthorized: false }).end()
@@ -300,7 +303,7 @@ const alone = () => ({
   insecure: true,
   log: null,
 })
-const service = { machine: counter, routes: counterRoutes }
+const service = counterService
 
 test('a host name with several addresses gets one listener', async () => {
   const { lookup } = dns
@@ -330,7 +333,7 @@ test('a node closes its replica even if its routes fail to close', async () => {
     throw new Error('a bug')
   }
   const routes = (app: Routes): void => void app.addHook('onClose', fail)
-  const { close, replica } = await openNode({ machine: counter, routes }, alone())
+  const { close, replica } = await openNode(defineService({ machine: counter, routes }), alone())
   match(`${await close().catch((error: Error) => error)}`, 'a bug')
   is(replica.status.ended?.code, 'Closed')
 })
@@ -364,7 +367,7 @@ test('a bug of the machine is logged with its stack', async () => {
     },
   })
   const logged = new PassThrough()
-  const node = await openNode({ machine, routes: () => {} }, { ...alone(), log: pino(logged) })
+  const node = await openNode(defineService({ machine }), { ...alone(), log: pino(logged) })
   for await (const line of createInterface(logged)) {
     const { event, err } = JSON.parse(line)
     if (event?.notice !== 'machine-failed') continue
@@ -376,25 +379,18 @@ test('a bug of the machine is logged with its stack', async () => {
 
 test('a node can serve the parts of a combined machine, each with its own state and settings', async (context) => {
   configure(context, { http: patientLimits, left: { most: 1 } })
-  const group = await DevGroup.open(
-    {
-      machine: combine({
-        name: 'pair',
-        version: 1,
-        parts: { left: counter, right: counter },
-      }),
-      routes(app, node) {
-        for (const part of ['left', 'right'] as const)
-          app.register(async (own) => own.register(counterRoutes, node.part(part)), { prefix: `/${part}` })
-      },
-    },
-    { map: context.map, log: null },
-  )
+  const part = defineService({ machine: counter, setup: counterService.definition.setup })
+  const pair = combineServices({ name: 'pair', version: 1, parts: { left: part, right: part } })
+  const group = await DevGroup.open(pair, { map: context.map, log: null })
   while (group.node(2).replica.state.left.settings.most !== 1) await sleep(5)
-  const [left, right] = ['left', 'right'].map((part) => `${group.url(2)}/${part}`) as [string, string]
-  equal([(await add(left, 2)).status, (await add(right, 2)).status], [507, 200])
-  equal(await (await fetch(`${group.url(3)}/right/value`)).json(), { value: 2 })
-  equal(await (await fetch(`${group.url(3)}/left/value`)).json(), { value: 0 })
+  const added = (['left', 'right'] as const).map((name) =>
+    group
+      .node(2)
+      .replica.part(name)
+      .submit.add(2)
+      .catch(({ code }) => code),
+  )
+  equal(await Promise.all(added), ['too-high', 2])
   await group.close()
 })
 

@@ -10,16 +10,17 @@ import {
   type Transport,
 } from '@quorate/core'
 import type { FileStorage } from '@quorate/storage'
-import type { FastifyBaseLogger, FastifyInstance } from 'fastify'
+import type { FastifyInstance } from 'fastify'
 import { pino } from 'pino'
 import { Registry } from 'prom-client'
+import { Admission } from '../access/admission.ts'
 import { Identities } from '../access/identities.ts'
-import { Calls } from '../adapters/grpc/calls.ts'
-import { type AccessOptions, openApp, type ServiceRoutes } from '../adapters/http/app.ts'
-import type { Endpoint } from '../adapters/tls/endpoint.ts'
+import { RpcCalls } from '../adapters/grpc/calls.ts'
+import { type AccessOptions, openApp } from '../adapters/http/app.ts'
 import { Autopilot } from '../admin/members/autopilot.ts'
 import { voterSettings } from '../admin/members/plan.ts'
-import { countEvents, measureSyncs } from '../admin/monitoring/metrics.ts'
+import { countEvents, measure, measureSyncs } from '../admin/monitoring/metrics.ts'
+import { mountAdmin } from '../admin/service.ts'
 import { findDifferentSettings } from '../admin/settings/differences.ts'
 import { readValue } from '../admin/settings/fields.ts'
 import { LocalMap, type NodeMap } from '../admin/settings/local-map.ts'
@@ -32,20 +33,23 @@ import { Timeline } from '../admin/status/timeline.ts'
 import { findToleranceProblems } from '../admin/status/tolerance.ts'
 import { watchCredentials } from '../admin/tokens/expiry.ts'
 import { Audit } from '../dispatch/audit.ts'
+import { Dispatcher } from '../dispatch/dispatcher.ts'
 import { EventStreams } from '../dispatch/event-streams.ts'
+import { Failures } from '../dispatch/failures.ts'
 import { Polls } from '../dispatch/polls.ts'
 import { FairScheduler } from '../overload/fair-scheduler.ts'
 import { type HttpLimits, httpLimits } from '../overload/limits.ts'
-import { type Closable, Majority, ServiceNode } from '../service/service-node.ts'
+import type { Log } from '../overload/log-limits.ts'
+import { limitErrors } from '../overload/log-limits.ts'
+import type { Service } from '../service/define-service.ts'
+import { listPrefixKinds } from '../service/define-service.ts'
+import type { NodeHost } from '../service/service-node.ts'
+import { ServiceNode } from '../service/service-node.ts'
+import { Majority } from './majority.ts'
+import { Services } from './services.ts'
 
-/** A replicated machine, and the routes through which clients use it. */
-export interface Service<M extends Machine> {
-  readonly machine: M
-  readonly routes: ServiceRoutes<M>
-  /** Version of the build, for /status. */
-  readonly version?: string
-  /** Kinds of names to which an identity can be restricted by prefixes, such as `keys`. Default: none. */
-  readonly prefixKinds?: readonly string[]
+interface Closable {
+  close(): unknown
 }
 
 export interface NodeOptions extends AccessOptions {
@@ -61,9 +65,9 @@ export interface NodeOptions extends AccessOptions {
   readonly acceptHistory?: ReplicaOptions['acceptHistory']
   /** As in `openReplica`. They become the defaults of the settings `limits.*` and `timeouts.*`. */
   readonly bounds?: Pick<ReplicaOptions, 'limits' | 'timeouts'>
-  /** Name of the node in /status. Default: the host name. */
+  /** Name of the node in the status. Default: the host name. */
   readonly name?: string | undefined
-  /** Limits of the entries and past states that /log shows. Default: `defaultHistoryLimits`. */
+  /** Limits of the entries and past states that the page shows. Default: `defaultHistoryLimits`. */
   readonly history?: ReplicaOptions['history']
   /**
    * Configuration of this node: Corosync's map, or a file. It stays open when the node closes. Default: an empty map in
@@ -78,7 +82,7 @@ export interface NodeOptions extends AccessOptions {
    * Receives errors, the audit, and a line for each event of the timeline. `null` discards
    * them. Default: errors and warnings go to stdout as JSON.
    */
-  readonly log?: FastifyBaseLogger | null | undefined
+  readonly log?: Log | null | undefined
   /** True: of the events, only warnings are logged. Default: false. */
   readonly isQuiet?: boolean | undefined
   /** Cancels the opening of the replica, which otherwise waits as long as another process holds this node's vote. */
@@ -87,9 +91,12 @@ export interface NodeOptions extends AccessOptions {
 
 export interface OpenNode<M extends Machine> {
   readonly replica: Replica<M>
+  /** The node of the whole machine. */
   readonly service: ServiceNode<M>
   readonly app: FastifyInstance
-  /** The events of /timeline. */
+  /** Returns the metrics of the node and of all its services. */
+  collectMetrics(): Registry
+  /** The events that this node has seen. */
   readonly timeline: Pick<Timeline, 'since'>
   /**
    * Starts to serve clients. Returns the URL.
@@ -137,7 +144,7 @@ export async function openNode<M extends Machine>(
 
 /** @param opened receives everything that the caller must close, in the order of opening. Close the last one first */
 async function open<M extends Machine>(
-  { machine, routes, version, prefixKinds }: Service<M>,
+  definition: Service<M>,
   options: NodeOptions,
   opened: Closable[],
 ): Promise<Omit<OpenNode<M>, 'close'>> {
@@ -153,6 +160,7 @@ async function open<M extends Machine>(
     log = pino({ level: 'warn' }),
     signal,
   } = options
+  const { machine, mounts, build = null } = definition
   const keep = <T extends Closable>(each: T): T => {
     opened.push(each)
     return each
@@ -180,7 +188,7 @@ async function open<M extends Machine>(
   countEvents(metrics, replica)
   measureSyncs(metrics, storage)
   const listNodes = () => listed?.value.nodes ?? []
-  const status = keep(new GroupStatus(replica, machine, version ?? null, listNodes, timeline))
+  const status = keep(new GroupStatus(replica, machine, build, listNodes, timeline))
   status.name = options.name ?? null
   const endReport = recordReplica(replica, timeline, status)
   const settings: Settings = keep(
@@ -197,14 +205,15 @@ async function open<M extends Machine>(
   await settings.addForReplica()
   status.problems.add(() => settings.findProblems(), { scope: 'node' })
   const polls = new Polls(limits, () => replica.status.primary)
-  const calls = new Calls(limits, new Audit(log))
+  const audit = new Audit(log)
+  const rpc = new RpcCalls(limits, audit)
   const majority = keep(
     new Majority(
       replica,
       () => limits().deadlineMs,
       (error) => {
         polls.fail(error)
-        calls.fail(error)
+        rpc.fail(error)
       },
     ),
   )
@@ -228,46 +237,61 @@ async function open<M extends Machine>(
     const message = `corosync.conf now lists ${nameNodes(nodeids)}`
     timeline.record({ kind: 'node-list', level: 'info', message, facts: { nodeids } })
   })
-  const { load } = status
-  let endpoint: Endpoint | undefined
-  const host = {
+  const host: NodeHost = {
+    replica,
+    machine,
     limits,
-    pageUrl: () => status.urls[0] ?? endpoint?.url ?? null,
+    pageUrl: () => status.urls[0] ?? endpoint.url ?? null,
     identities: new Identities(replica, () => limits().deadlineMs),
-    log,
+    log: log ?? pino({ enabled: false }),
     listNodes,
     majority,
-    load,
-    polls,
+    load: status.load,
     problems: status.problems,
     timeline,
-    calls,
     status: () => status.show({ prefixes: {} }),
-    streams,
-    metrics,
     settings,
     scheduler,
   }
-  const service = new ServiceNode(replica, host, '')
-  const served = await openApp(service, {
+  const service = keep(new ServiceNode(replica, host))
+  measure(service, polls, () => status.show({ prefixes: null }).problems)
+  const services = keep(new Services(replica, host))
+  const collectMetrics = (): Registry => Registry.merge([metrics, service.metrics, ...services.metrics])
+  const failures = new Failures(limitErrors(host.log), () => replica.status.primary, options.showsBugs)
+  const dispatching = { replica, audit, failures, polls, scheduler, streams }
+  const hasUsers = mounts.some(({ versions }) => versions.some(({ authenticate }) => authenticate))
+  const admission = keep(new Admission(service, { insecure: options.insecure ?? false, hasUsers }))
+  const { app, endpoint, serve } = await openApp(service, {
     ...options,
-    machine,
-    routes,
-    prefixKinds,
+    ...dispatching,
+    admission,
+    rpc,
     status,
-    timeline,
-    scheduler,
     title: machine.name,
     log,
   })
-  const app = keep(served.app)
-  endpoint = served.endpoint
-  watchCredentials(service, served.endpoint)
+  keep(app)
+  const admin = mountAdmin(
+    { machine, status, timeline, endpoint, collectMetrics },
+    listPrefixKinds(definition),
+  )
+  await services.open([admin, ...mounts], () => settings.followSwitch())
+  // Two metrics with the same name must fail the start, and not each scrape.
+  collectMetrics()
+  await serve(new Dispatcher(services.all, dispatching))
+  watchCredentials(service, endpoint)
   watchMemory(service)
   settings.start()
   // End the reports before anything else closes. Otherwise, nodes that shut down together would report missing nodes.
   keep({ close: endReport })
-  return { replica, service, app, timeline, listen: (port, host) => served.endpoint.listen(port, host) }
+  return {
+    replica,
+    service,
+    app,
+    timeline,
+    collectMetrics,
+    listen: (port, host) => endpoint.listen(port, host),
+  }
 }
 
 function openMap({ map, group, prefix = `quorate.${group}.`, limits = {} }: NodeOptions): Promise<LocalMap> {

@@ -3,7 +3,7 @@
 import type { Identity } from '@quorate/client'
 import { isUserName } from '@quorate/core'
 import { z } from 'zod'
-import { RequestError } from '../adapters/http/failures.ts'
+import { RequestError } from '../errors.ts'
 
 /** Maximum size of a request's body, in bytes. */
 export const bodyBytesMax = 64 * 1024

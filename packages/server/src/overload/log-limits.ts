@@ -1,7 +1,12 @@
 // Keeps clients from filling the service's log. The journal would make room by deleting the audit.
 
 import { inspect } from 'node:util'
-import type { FastifyBaseLogger } from 'fastify'
+import type { BaseLogger, Bindings, ChildLoggerOptions } from 'pino'
+
+/** A logger such as that of pino. */
+export interface Log extends Omit<BaseLogger, 'msgPrefix'> {
+  child(bindings: Bindings, options?: ChildLoggerOptions): Log
+}
 
 /** Sums by key. All return to 0 a minute after the first addition. */
 export class MinuteSums {
@@ -20,7 +25,7 @@ export class MinuteSums {
 export const errorsMax = 30
 
 /** Returns the logger for requests. Once a client has found a bug in a route, it can trigger it again and again. */
-export function limitErrors(log: FastifyBaseLogger): FastifyBaseLogger {
+export function limitErrors(log: Log): Log {
   const counts = new MinuteSums()
   const limit =
     (level: 'warn' | 'error') =>

@@ -2,7 +2,7 @@
 
 import { test } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
-import { RequestError } from '../adapters/http/failures.ts'
+import { RequestError } from '../errors.ts'
 import { FairScheduler } from './fair-scheduler.ts'
 import { Quota } from './limits.ts'
 

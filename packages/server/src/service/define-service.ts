@@ -2,181 +2,165 @@
 // `connect` and the verbs of the shell all follow from this one definition.
 
 import { inspect } from 'node:util'
-import type { Change, TypedService } from '@quorate/client'
-import type {
-  Caller,
-  Commands,
-  EffectHandlers,
-  EventOf,
-  Machine,
-  ReadonlyTable,
-  RejectionCodeOf,
-  Replica,
-  Schema,
-  StateOf,
-} from '@quorate/core'
-import { type Role, roles } from '../access/rules.ts'
+import type { TypedService } from '@quorate/client'
+import type { EffectHandlers, EventOf, Machine, RejectionCodeOf } from '@quorate/core'
+import type { Role } from '../access/rules.ts'
 import type { Authenticate } from '../access/users.ts'
-import { handleRejections } from '../adapters/http/failures.ts'
-import { addDerivedRoutes, type Interface } from '../adapters/http/operations.ts'
-import type { Routes } from '../adapters/http/schemas.ts'
-import type { Host } from '../dispatch/call.ts'
-import {
-  type Endpoint,
-  followingEvents,
-  type Rule,
-  running,
-  type Select,
-  selecting,
-  submitting,
-  watching,
-} from '../dispatch/endpoints.ts'
-import type { Service } from '../node/node.ts'
-import { limitErrors } from '../overload/log-limits.ts'
-import type { FindNames, InputOf, Kind, Operation, OutputOf } from './operation.ts'
+import type { AnyOperation, Kind } from './operation.ts'
 import type { ServiceNode } from './service-node.ts'
-import { Topics } from './topics.ts'
+import type {
+  CheckCommands,
+  CheckReads,
+  CommandCalls,
+  CommandEntries,
+  NeededContext,
+  ReadCalls,
+  ReadEntries,
+} from './service-types.ts'
+import { expandEntry, expandEvents, rejectDefinition } from './shorthand.ts'
+/** Options that an adapter adds to each definition, such as `routes` of HTTP. */
+// biome-ignore lint/suspicious/noEmptyInterface lint/correctness/noUnusedVariables: the adapters augment it.
+export interface AdapterOptions<M extends Machine, Context> {}
 
-/** A function of the state that also takes an input: see `query`. */
-export interface Query<State, S extends Schema, Result> {
-  (state: State, input: OutputOf<S>, caller: Caller): Result
-  readonly schema: S
-  readonly names: FindNames<OutputOf<S>> | null
-}
-
-/**
- * Gives a query or a watch an input. The schema checks it, and `select` gets the parsed input and the caller.
- *
- * ```ts
- * queries: { leasesOf: query(z.string(), (state, owner) => [...state.leases.where('owner', owner)]) }
- * ```
- *
- * @param names lets identities with prefixes call it. Default: only identities without restrictions may
- */
-export function query<State, S extends Schema, Result>(
-  schema: S,
-  select: (state: State, input: OutputOf<S>, caller: Caller) => Result,
-  names: FindNames<OutputOf<S>> | null = null,
-): Query<State, S, Result> {
-  if (!isSchema(schema) || typeof select !== 'function')
-    throw new TypeError(
-      'query needs a Standard Schema and a function, as in query(z.string(), (state, name) => …)',
-    )
-  return Object.assign(select.bind(undefined), { schema, names })
-}
-
-type Selections<M> = Readonly<Record<string, (state: StateOf<M>, input: never, caller: Caller) => unknown>>
-
-/** A command that identities with prefixes may submit, too. */
-interface ScopedCommand<Command> {
-  readonly role: Role
-  readonly names: FindNames<Command extends (input: infer Input) => unknown ? Input : never>
-}
-
-/** The argument of `defineService`. */
-export interface ServiceDefinition<
-  M extends Machine,
-  Exposed extends keyof Commands<M>,
-  Queries,
-  Watches,
-  Events,
-  Operations,
-> {
-  readonly machine: M
-  /**
-   * The commands that callers may submit, each with the role that it needs. Each must have a schema in `inputs`. Write
-   * `{ role, names }` to admit identities with prefixes.
-   */
-  readonly commands?: { readonly [Name in Exposed]: Role | ScopedCommand<Commands<M>[Name]> }
-  /**
-   * Functions of the state, which every role may call. To give one an input, use `query`. The third argument is the
-   * caller. To deny it, throw a `Rejection`.
-   */
-  readonly queries?: Queries & Selections<M>
-  /**
-   * Functions of the state whose changes every role may follow. A node calls them after each log entry, for each
-   * watching client. So they should be quick: best is to return a table of the state.
-   */
-  readonly watches?: Watches & Selections<M>
-  /**
-   * Commands, queries and watches that run code on the node: see `operationsOf`. To give a query and a watch the same
-   * name, put both into an array.
-   */
-  readonly operations?: Operations & Readonly<Record<string, Operation | readonly Operation[]>>
+/** The options whose types a later version takes over as they are. */
+interface PlainOptions<M extends Machine, Events, Kinds extends string> {
+  /** The role that may follow the machine's events. Default: none may. */
+  readonly events?: Events & Role
   /** Returns the topics of an event of the machine, for which operations can wait: see `Call.until`. Default: none. */
   readonly topics?: (event: EventOf<M>) => readonly string[]
   /** HTTP statuses of rejections, by their codes. Default: 409. */
   readonly statuses?: { readonly [Code in RejectionCodeOf<M>]?: number }
-  /** Comes before each name in the paths, as in `/commands/locks/acquire`, so that services can share a port. */
-  readonly namespace?: string
-  /** The role that may follow the machine's events. Default: none may. */
-  readonly events?: Events & Role
-  /** Kinds of names, such as `pools`, to whose prefixes an identity can be restricted. Default: none. */
-  readonly prefixKinds?: readonly string[]
-  /** Schemas of the results of commands and queries. They describe the results in the OpenAPI document, and check nothing. */
-  readonly results?: Readonly<Record<string, Schema>>
   /**
-   * Admits the service's own users, whose tokens the group does not know. A user has the role `client` for the commands,
-   * queries, watches and events of this definition, and reaches no other route. Default: there are no such users.
+   * Comes before each name in the paths, as in `/commands/locks/acquire`. Default: none, or the name of its part in
+   * `combineServices`.
+   */
+  readonly namespace?: string
+  /** Kinds of names, such as `pools`, to whose prefixes an identity can be restricted. Default: none. */
+  readonly prefixKinds?: readonly Kinds[]
+  /**
+   * Admits the service's own users, whose tokens the group does not know. A user has the role `client` for the operations
+   * of this definition, and reaches nothing else. Default: there are no such users.
    */
   readonly authenticate?: Authenticate
-  /** Queries and watches that identities with prefixes may call, too, because they reveal no name. Default: none. */
-  readonly open?: readonly string[]
   /** Handlers of the machine's effects, as for `replica.perform`. */
   readonly perform?: EffectHandlers<M>
   /** Maximum number of effects of each name that one node performs concurrently, 1 to 1000. Default: 16. */
   readonly concurrency?: { readonly [Name in keyof EffectHandlers<M>]?: number }
+}
+
+/** The argument of `defineService`. Each entry has a short form, or the long form of `operationsOf`. */
+export interface ServiceDefinition<
+  M extends Machine = Machine,
+  Commands = unknown,
+  CommandNames extends string = string,
+  Queries = unknown,
+  Watches = unknown,
+  Events = unknown,
+  Context = unknown,
+  Kinds extends string = string,
+> extends PlainOptions<NoInfer<M>, Events, Kinds>,
+    AdapterOptions<NoInfer<M>, NoInfer<Context>> {
+  readonly machine: M
   /**
-   * Runs once on each node, before it listens. It can add hand-written routes, settings and metrics. Operations get its
-   * result as `call.context`.
+   * The short form submits the machine's command of this name, which must have a schema in `inputs`. It is the role that
+   * the command needs, or `{ role, … }` with further options.
    */
-  readonly setup?: (app: Routes, node: ServiceNode<M>, topics: Topics<EventOf<M>>) => unknown
+  readonly commands?: Commands & CommandEntries<NoInfer<M>, CommandNames>
+  /**
+   * The short form is a function of the state, which every role may call. To give it an input or options, use `query`.
+   * Its third argument is the caller. To deny that, throw a `Rejection`.
+   */
+  readonly queries?: Queries & ReadEntries<'queries', NoInfer<M>>
+  /**
+   * The short form is that of a query. A node calls it after each log entry, for each watching client. So it should be
+   * quick: best is to return a table of the state.
+   */
+  readonly watches?: Watches & ReadEntries<'watches', NoInfer<M>>
+  /**
+   * Runs once on each node, before it listens, to declare settings, metrics and problems. Operations get its result as
+   * `call.context`. During an upgrade, it runs for each version: stop what it starts with `node.defer`.
+   */
+  readonly setup?: (node: ServiceNode<NoInfer<M>>) => Context | Promise<Context>
   /**
    * The service of the machine's `previous` version, unchanged. It serves requests until the group switches. Without
-   * it, an upgraded node returns 503 until then, unless the new version has no `migrate`. Its `setup`, `topics` and
-   * `statuses` are not used.
+   * it, an upgraded node returns 503 until then, unless the new version has no `migrate`.
    */
-  readonly previous?: DefinedService
-  /** Version of the build, for /status. */
-  readonly version?: string
+  readonly previous?: ServicePart
+  /** Version of the build, for the status. */
+  readonly build?: string
 }
 
-/** The result of `defineService`. `serve` runs it, and `connect<typeof service>` has its types. */
-export interface DefinedService {
-  /** The interface of each version of the machine, the newest first. */
-  readonly interfaces: readonly Interface[]
+/** One version of a service, with all its operations in the long form. */
+export interface ServiceVersion extends Omit<ServiceDefinition, Kind | 'machine'> {
+  /** `undefined` in a stateless service. */
+  readonly machine?: Machine
+  /** By keys such as `commands/vote`. */
+  readonly operations: ReadonlyMap<string, AnyOperation>
 }
 
-/** For each query or watch, the type of a function from the caller's input to the result. */
-type Calls<All, IsWatch> = {
-  readonly [Name in keyof All]: All[Name] extends (...args: never) => infer Result
-    ? (...input: Given<All[Name]>) => IsWatch extends true ? Yielded<Result> : Result
-    : never
+/** A service that can be a part in `combineServices`. */
+export interface ServicePart {
+  /** The newest first. */
+  readonly versions: readonly [ServiceVersion, ...ServiceVersion[]]
 }
 
-type OfKind<Some, K extends Kind> = Extract<Some extends readonly (infer Each)[] ? Each : Some, Operation<K>>
-
-/** For each operation of a kind, the type of a function from the caller's input to the result. */
-type OperationCalls<All, K extends Kind> = {
-  readonly [Name in keyof All as [OfKind<All[Name], K>] extends [never] ? never : Name]: OfKind<
-    All[Name],
-    K
-  > extends Operation<K, infer Input, infer Result>
-    ? (...input: undefined extends Input ? [input?: Input] : [input: Input]) => Result
-    : never
+/** A service, and its place on a node. */
+export interface Mount extends ServicePart {
+  readonly namespace: string | undefined
+  /** Name of its part of the node's machine; `null` if it has the whole machine, or is stateless. */
+  readonly part: string | null
 }
 
-type Given<Select> = Select extends { readonly schema: infer S extends Schema }
-  ? undefined extends InputOf<S>
-    ? [input?: InputOf<S>]
-    : [input: InputOf<S>]
-  : [input?: undefined]
+/** A result of `defineService` or `combineServices`. `serve` runs it, and `connect<typeof service>` has its types. */
+export interface Service<M extends Machine = Machine> {
+  readonly machine: M
+  readonly mounts: readonly Mount[]
+  readonly build: string | undefined
+}
 
-type Yielded<Result> = [Result] extends [
-  Pick<ReadonlyTable<unknown>, 'size' | 'first'> & { get(key: string): infer Value },
-]
-  ? Change<Exclude<Value, undefined>>
-  : Result
+type Values<All> = All[keyof All]
+
+/** The checks that need the inferred types. */
+type Wiring<M extends Machine, Commands, Queries, Watches, Kinds, Context> = {
+  readonly commands?: CheckCommands<M, Commands, Kinds>
+  readonly queries?: CheckReads<Queries, Kinds>
+  readonly watches?: CheckReads<Watches, Kinds>
+} & (undefined extends Context
+  ? unknown
+  : { readonly setup: (node: ServiceNode<M>) => Context | Promise<Context> })
+
+type OrEmpty<Entries> = unknown extends Entries ? Record<never, never> : Entries
+
+/** The result of `defineService`. */
+export interface DefinedService<
+  M extends Machine,
+  Commands,
+  Queries,
+  Watches,
+  Events,
+  Context,
+  Kinds extends string,
+> extends Service<M>,
+    ServicePart,
+    TypedService<{
+      readonly commands: CommandCalls<M, Commands>
+      readonly queries: ReadCalls<'queries', Queries>
+      readonly watches: ReadCalls<'watches', Watches>
+      readonly event: [Events] extends [never] ? never : EventOf<M>
+      readonly rejectionCode: RejectionCodeOf<M>
+    }> {
+  /**
+   * The options without `machine`, `previous` and `build`, so that the next version names only what differs:
+   * `defineService({ ...v1.definition, machine, previous: v1 })`.
+   */
+  readonly definition: PlainOptions<M, Events, Kinds> & {
+    readonly commands: OrEmpty<Commands>
+    readonly queries: OrEmpty<Queries>
+    readonly watches: OrEmpty<Watches>
+  } & (unknown extends Context
+      ? unknown
+      : { readonly setup: (node: Pick<ServiceNode<M>, 'state' | 'submit'>) => Context | Promise<Context> })
+}
 
 /**
  * Defines a service: a machine, and what remote callers may do with it.
@@ -195,172 +179,121 @@ type Yielded<Result> = [Result] extends [
  */
 export function defineService<
   M extends Machine,
-  Exposed extends keyof Commands<M> = never,
+  Commands = unknown,
+  CommandNames extends string = never,
   Queries = unknown,
   Watches = unknown,
   Events = never,
-  Operations = unknown,
+  Context = unknown,
+  const Kinds extends string = never,
 >(
-  definition: ServiceDefinition<M, Exposed, Queries, Watches, Events, Operations>,
-): Service<M> &
-  DefinedService &
-  TypedService<{
-    readonly commands: Pick<Commands<M>, Exposed> & OperationCalls<Operations, 'commands'>
-    readonly queries: Calls<Queries, false> & OperationCalls<Operations, 'queries'>
-    readonly watches: Calls<Watches, true> & OperationCalls<Operations, 'watches'>
-    readonly event: [Events] extends [never] ? never : EventOf<M>
-    readonly rejectionCode: RejectionCodeOf<M>
-  }> {
-  const { machine, previous, version, setup, topics, statuses = {}, prefixKinds = [] } = definition
-  const { authenticate, perform = {}, concurrency = {} } = definition
-  for (const name of Object.keys(definition))
-    if (!options.includes(name)) fail(`there is no option '${name}'. Use ${options.join(', ')}`)
-  if (machine?.inputs === undefined) fail('machine must be a result of defineMachine')
-  if (previous !== undefined && previous?.interfaces?.[0]?.machine !== machine.previous)
-    fail(`previous must be the service of the machine that is the 'previous' of version ${machine.version}`)
-  for (const [name, given] of Object.entries({ authenticate, setup, topics }))
-    if (given !== undefined && typeof given !== 'function')
-      fail(`${name} must be a function (got ${inspect(given)})`)
-  for (const name of Object.keys(concurrency))
-    if (!Object.hasOwn(perform, name)) fail(`concurrency.${name} names no handler in perform`)
-  const endpoints = listEndpoints(definition as AnyDefinition)
-  const interfaces = [{ machine, endpoints, handlers: perform, concurrency }, ...(previous?.interfaces ?? [])]
-  return {
+  definition: ServiceDefinition<M, Commands, CommandNames, Queries, Watches, Events, Context, Kinds> &
+    NoInfer<
+      Wiring<
+        M,
+        Commands,
+        Queries,
+        Watches,
+        Kinds,
+        NeededContext<Values<Commands> | Values<Queries> | Values<Watches>>
+      >
+    >,
+): DefinedService<M, Commands, Queries, Watches, Events, Context, Kinds> {
+  const given = definition as unknown as ServiceDefinition
+  const { machine, previous, build, ...reusable } = given
+  const { namespace } = reusable
+  if (machine?.inputs === undefined) rejectDefinition('machine must be a result of defineMachine')
+  if (previous !== undefined) checkPrevious(given, previous?.versions?.[0])
+  const versions = [expandDefinition(given), ...(previous?.versions ?? [])] as const
+  const service: Service & ServicePart = {
     machine,
-    interfaces,
-    prefixKinds,
-    ...(version !== undefined && { version }),
-    async routes(app, node) {
-      const { error: report } = limitErrors(app.log)
-      const host = { node, topics: new Topics(node.replica, topics, report), context: undefined as unknown }
-      app.addHook('preClose', async () => host.topics.close())
-      await app.register(async (derived: Routes) => {
-        handleRejections(derived, statuses)
-        addDerivedRoutes(derived, host as Host, interfaces, authenticate)
-      })
-      host.context = await setup?.(app, node, host.topics)
-      performEffects(node.replica, interfaces)
-    },
+    build,
+    versions,
+    mounts: [{ namespace, part: null, versions }],
   }
+  return { ...service, definition: { commands: {}, queries: {}, watches: {}, ...reusable } } as never
 }
 
-type AnyDefinition = ServiceDefinition<Machine, never, unknown, unknown, Role, unknown>
+/**
+ * Defines a part without a machine. Its operations get the node of the whole machine, and run whichever version the
+ * group has. They can keep small records in `replica.metadata`.
+ */
+export const defineStatelessService = <Commands, Queries, Watches, Context>(
+  definition: Pick<
+    ServiceDefinition<Machine, Commands, string, Queries, Watches, never, Context>,
+    Kind | 'setup'
+  > &
+    AdapterOptions<Machine, NoInfer<Context>>,
+): ServicePart &
+  Pick<DefinedService<Machine, Commands, Queries, Watches, never, Context, never>, 'types'> => ({
+  versions: [expandDefinition(definition as Partial<ServiceDefinition>)],
+})
+
+/** Returns the kinds of names of all parts and versions. */
+export const listPrefixKinds = ({ mounts }: Service): string[] =>
+  [
+    ...new Set(mounts.flatMap(({ versions }) => versions.flatMap(({ prefixKinds = [] }) => prefixKinds))),
+  ].sort()
 
 const options: readonly string[] = [
-  ...(['machine', 'commands', 'queries', 'watches', 'operations', 'events', 'results', 'topics'] as const),
-  ...(['statuses', 'namespace', 'authenticate', 'prefixKinds', 'open', 'perform', 'concurrency'] as const),
-  ...(['setup', 'previous', 'version'] as const),
-] satisfies (keyof AnyDefinition)[]
+  ...(['machine', 'commands', 'queries', 'watches', 'events', 'topics', 'statuses', 'namespace'] as const),
+  ...([
+    'authenticate',
+    'prefixKinds',
+    'perform',
+    'concurrency',
+    'setup',
+    'routes',
+    'previous',
+    'build',
+  ] as const),
+] satisfies (keyof ServiceDefinition)[]
 
-function listEndpoints(definition: AnyDefinition): Map<string, Endpoint> {
-  const { machine, commands = {}, queries = {}, watches = {}, operations = {}, events } = definition
-  const { namespace, results = {}, open = [] } = definition
-  for (const [name, schema] of Object.entries(results)) {
-    if (!Object.hasOwn({ ...commands, ...queries }, name)) fail(`results.${name} names no command or query`)
-    if (!isSchema(schema)) fail(`results.${name} must be a Standard Schema`)
-  }
-  for (const name of open)
-    if (!Object.hasOwn({ ...queries, ...watches }, name))
-      fail(`open names '${name}', which is no query or watch`)
-  if (namespace !== undefined && !/^[\w-]+$/.test(namespace))
-    fail(`namespace must consist of letters, digits, - and _ (got ${inspect(namespace)})`)
-  const prefix = namespace === undefined ? '' : `/${namespace}`
-  const endpoints = new Map<string, Endpoint>()
-  const addAll = (option: string, all: object, make: (name: string, value: unknown) => Endpoint): void => {
-    for (const [name, value] of Object.entries(all)) {
-      // The name is part of a URL, and a property of the client. A slash follows the part of a combined machine.
-      if (!/^[\w-]+(\/[\w-]+)?$/.test(name) || name === 'then' || name === 'toJSON')
-        fail(
-          `${option} cannot have the name '${name}'. Use letters, digits, - and _, but not 'then' or 'toJSON'`,
+function expandDefinition(definition: Partial<ServiceDefinition>): ServiceVersion {
+  const { machine, namespace, events, perform = {}, concurrency = {} } = definition
+  for (const name of Object.keys(definition))
+    if (!options.includes(name)) rejectDefinition(`there is no option '${name}'. Use ${options.join(', ')}`)
+  for (const name of ['authenticate', 'setup', 'topics', 'routes'] as const)
+    if (!['function', 'undefined'].includes(typeof definition[name]))
+      rejectDefinition(`${name} must be a function (got ${inspect(definition[name])})`)
+  for (const name of Object.keys(concurrency))
+    if (!Object.hasOwn(perform, name)) rejectDefinition(`concurrency.${name} names no handler in perform`)
+  if (namespace !== undefined && !isNamespace(namespace))
+    rejectDefinition(`namespace must ${namespaceRule} (got ${inspect(namespace)})`)
+  const operations = new Map<string, AnyOperation>()
+  for (const kind of ['commands', 'queries', 'watches'] as const)
+    for (const [name, entry] of Object.entries(definition[kind] ?? {})) {
+      // The name is part of a URL, and a property of the client.
+      if (!/^[\w-]+$/.test(name) || name === 'then' || name === 'toJSON')
+        rejectDefinition(
+          `${kind} cannot have the name '${name}'. Use letters, digits, - and _, but not 'then' or 'toJSON'`,
         )
-      const endpoint = make(name, value)
       // The shell calls commands and queries by their names alone.
-      const rivals = endpoint.kind === 'watches' ? ['watches'] : ['commands', 'queries']
-      const rival = rivals.find((kind) => endpoints.has(`/${kind}${prefix}/${name}`))
-      if (rival !== undefined) fail(`${option}.${name} has the name of one of the ${rival}. Rename one`)
-      endpoints.set(`/${endpoint.kind}${prefix}/${name}`, endpoint)
+      if (kind === 'queries' && operations.has(`commands/${name}`))
+        rejectDefinition(`queries.${name} has the name of one of the commands. Rename one`)
+      operations.set(`${kind}/${name}`, expandEntry(machine, kind, name, entry))
     }
-  }
-  const resultOf = (name: string): Schema | null => (Object.hasOwn(results, name) && results[name]) || null
-  const ruleOf = (option: string, name: string, select: unknown): Rule => ({
-    ...checkSelection(select, `${option}.${name}`),
-    result: option === 'queries' ? resultOf(name) : null,
-    ...(open.includes(name) && { names: () => ({}) }),
-  })
-  addAll('commands', commands, (name, rule) =>
-    submitting(name, { ...checkCommand(machine, name, rule), result: resultOf(name) }),
-  )
-  addAll('queries', queries, (name, each) => selecting(name, ruleOf('queries', name, each), each as Select))
-  addAll('watches', watches, (name, each) => watching(name, ruleOf('watches', name, each), each as Select))
-  for (const [name, some] of Object.entries(operations))
-    for (const each of [some].flat()) addAll('operations', { [name]: each }, checkOperation)
-  if (events !== undefined) endpoints.set(`/events${prefix}`, followingEvents(checkRole('events', events)))
-  return endpoints
+  if (events !== undefined) operations.set('events', expandEvents(events))
+  return { ...definition, operations }
 }
 
-function checkOperation(name: string, operation: unknown): Endpoint {
-  const { kind, definition } = Object(operation) as Partial<Operation>
-  if (kind === undefined) fail(`operations.${name} must be made by a function of operationsOf()`)
-  const endpoint = running(kind, definition as Parameters<typeof running>[1])
-  checkRole(`operations.${name}.role`, endpoint.role)
-  checkNames(`operations.${name}`, endpoint.names)
-  for (const field of ['input', 'result'] as const)
-    if (!isSchema(endpoint[field]))
-      fail(`operations.${name}.${field} must be a Standard Schema. If there is none, use z.void()`)
-  return endpoint
-}
-
-/** An effect that several versions have gets the newest handler. */
-function performEffects(
-  replica: Replica,
-  [newest, ...older]: readonly Interface[],
-  taken: readonly string[] = [],
+function checkPrevious(
+  { machine, namespace }: ServiceDefinition,
+  previous: ServiceVersion | undefined,
 ): void {
-  if (newest === undefined) return
-  for (const [name, handler] of Object.entries(newest.handlers))
-    if (!taken.includes(name))
-      replica.perform({ [name]: handler }, { concurrency: newest.concurrency[name] ?? defaultConcurrency })
-  performEffects(replica.previous as Replica, older, [...taken, ...Object.keys(newest.handlers)])
-}
-
-const defaultConcurrency = 16
-
-const isSchema = (schema: unknown): schema is Schema =>
-  typeof (schema as Partial<Schema> | undefined)?.['~standard']?.validate === 'function'
-
-function checkCommand({ inputs }: Machine, name: string, rule: unknown): Omit<Rule, 'result'> {
-  const input =
-    inputs.get(name) ??
-    fail(
-      `the machine has no schema for a command '${name}', so callers could send anything. Add one to its inputs. ` +
-        'For a command without input, use z.void()',
+  if (previous?.machine === undefined || previous.machine !== machine.previous)
+    rejectDefinition(
+      `previous must be the service of the machine that is the 'previous' of version ${machine.version}`,
     )
-  const { role, names = null } = (
-    typeof rule === 'object' && rule !== null ? rule : { role: rule }
-  ) as Partial<Rule>
-  return { input, role: checkRole(`commands.${name}`, role), names: checkNames(`commands.${name}`, names) }
+  if (previous.namespace !== namespace)
+    rejectDefinition(
+      `namespace must stay ${inspect(previous.namespace)}, as in previous (got ${inspect(namespace)})`,
+    )
 }
 
-function checkNames(path: string, names: Rule['names']): Rule['names'] {
-  if (names === null || typeof names === 'function') return names
-  return fail(`the names of ${path} must be a function of the input (got ${inspect(names)})`)
-}
+/** The namespace of the built-in service. */
+export const adminNamespace = 'admin'
 
-function checkRole(path: string, given: unknown): Role {
-  return (
-    roles.find((role) => role === given) ??
-    fail(`${path} must be a role: ${roles.join(', ')} (got ${inspect(given)})`)
-  )
-}
+export const namespaceRule = `have 1 to 40 letters, digits, - and _, and not be '${adminNamespace}'`
 
-function checkSelection(select: unknown, path: string): Omit<Rule, 'result'> {
-  if (typeof select !== 'function') fail(`${path} must be a function of the state (got ${inspect(select)})`)
-  const { schema = null, names = null } = select as Partial<Query<unknown, Schema, unknown>>
-  if (schema === null && select.length === 2)
-    fail(`${path} takes an input, so it needs a schema: query(schema, function)`)
-  return { input: schema, role: 'reader', names: checkNames(path, names) }
-}
-
-function fail(problem: string): never {
-  throw new TypeError(`defineService: ${problem}`)
-}
+export const isNamespace = (name: string): boolean => /^[\w-]{1,40}$/.test(name) && name !== adminNamespace

@@ -1,66 +1,97 @@
-// An operation is one thing that a client can call. Most follow from the machine alone. `operationsOf` makes the others:
-// those that run code on the node, for example to wait for a change, or to page through a table.
+// An operation is one thing that a client can call: a command, a query or a watch. This is its long form, with schemas,
+// rule and code. shorthand.ts expands the short forms into it, so the dispatcher knows no other.
 
-import type { Machine, Schema } from '@quorate/core'
+import type { Change } from '@quorate/client'
+import type { Caller, Machine, ReadonlyTable, Schema, StateOf } from '@quorate/core'
+import { type RejectionCodeOf } from '@quorate/core'
 import type { Role } from '../access/rules.ts'
-import type { Call, WatchCall } from '../dispatch/call.ts'
-
+import type { Call, ParsedCommands, QueryCall, WatchCall } from './call.ts'
 export type InputOf<S extends Schema> = NonNullable<S['~standard']['types']>['input']
 export type OutputOf<S extends Schema> = NonNullable<S['~standard']['types']>['output']
 
-/**
- * Returns the names that a parsed input concerns, by their kind, as in `({ pool }) => ({ pools: pool })`. An identity with
- * prefixes needs one for each of these names. `undefined` stands for all names of its kind.
- */
-export type FindNames<Input> = (
-  input: Input,
-) => Readonly<Record<string, string | readonly string[] | undefined>>
+/** The kinds of operations. Each is the first segment of their paths. */
+export type Kind = 'commands' | 'queries' | 'watches'
 
-/** The options that all kinds of operations have. */
-interface OperationOptions<Input extends Schema, Result extends Schema> {
+/** Names by their kind. `undefined` stands for all names of its kind. */
+export type Names<Kinds extends string = string> = Readonly<
+  Record<Kinds, string | readonly string[] | undefined>
+>
+
+/** The options of all operations, in both forms. */
+export interface OperationOptions<Input, Kinds extends string = string> {
   /** One sentence for the OpenAPI document. */
-  readonly summary: string
-  /** Lowest role that may call it. */
-  readonly role: Role
+  readonly summary?: string
   /**
-   * Admits identities with prefixes. With `scoped`, the operation itself checks their names, and omits foreign ones from
-   * its result: see `Call.scope`. Default: only identities without restrictions may call it.
+   * Admits identities with prefixes. A function returns the names that the parsed input concerns, as in
+   * `({ pool }) => ({ pools: pool })`, and the caller needs a prefix for each. With `scoped`, the operation concerns no
+   * name, or checks and filters them itself: see `Call.scope`. Default: only identities without restrictions may call it.
    */
-  readonly names?: FindNames<OutputOf<Input>> | 'scoped'
-  readonly input: Input
-  /** The client gets the result as this schema parses it. So it gets no fields that the schema does not list. */
-  readonly result: Result
+  readonly names?: ((input: Input) => Names<Kinds>) | 'scoped'
 }
 
-/** A result, before its schema has parsed it. It may be a part of the frozen state. */
-type Returned<T> = T extends Uint8Array | Date
-  ? T
-  : T extends object
-    ? { readonly [Key in keyof T]: Returned<T[Key]> }
-    : T
-
-interface QueryDefinition<M extends Machine, Context, Input extends Schema, Result extends Schema>
-  extends OperationOptions<Input, Result> {
-  /** True if it uses `Call.until`. Clients then say with `holdMs` how long it may wait. Default: false. */
-  readonly waits?: boolean
-  /** To deny the request, throw a `Rejection` or a `RequestError`. */
-  run(
-    input: OutputOf<Input>,
-    call: Call<M, Context>,
-  ): Returned<InputOf<Result>> | Promise<Returned<InputOf<Result>>>
-}
-
-export interface CommandDefinition<M extends Machine, Context, Input extends Schema, Result extends Schema>
-  extends QueryDefinition<M, Context, Input, Result> {
-  /**
-   * True if a repeated request does no harm, so that it needs no `Idempotency-Key`. Otherwise, `run` must submit exactly
-   * one command, whose input follows from the request alone. Default: false.
-   */
+/** The options of commands, in both forms. */
+export interface CommandOptions<M, Input> {
+  /** True if a repeated request does no harm, so that the group need not remember its idempotency key. Default: false. */
   readonly idempotent?: boolean
   /** Fields of the input that the audit shows. With this option, the calls of operators are audited whatever `role` is. */
   readonly audit?: readonly string[]
   /** Maximum size of the input as JSON, in bytes. Default: 65,536. */
   readonly inputBytesMax?: number
+  /**
+   * Makes a blocking command. After the rejection `on`, the node waits until `when` holds, and submits the command again.
+   * The client gets this rejection only when its `holdMs` is over, or the node shuts down.
+   */
+  readonly retry?: {
+    readonly on: RejectionCodeOf<M>
+    readonly when: (state: StateOf<M>, input: Input, caller: Caller) => boolean
+  }
+}
+
+/** Options that only the built-in service needs. */
+export interface BuiltInOptions {
+  /** True if the users of all services on the node may call it. */
+  readonly admitsAllUsers?: boolean
+  /** True if the response is sent even if the call has revoked its own credential. */
+  readonly survivesCredential?: boolean
+  /** True if a watch continues while the node has no majority. */
+  readonly worksWithoutMajority?: boolean
+}
+
+/** A result, before its schema has parsed it. It may be a part of the frozen state. */
+export type Returned<T> = T extends Uint8Array | Date
+  ? T
+  : T extends ReadonlyMap<infer Key, infer Value>
+    ? ReadonlyMap<Returned<Key>, Returned<Value>>
+    : T extends ReadonlySet<infer Item>
+      ? ReadonlySet<Returned<Item>>
+      : T extends object
+        ? { readonly [Key in keyof T]: Returned<T[Key]> }
+        : T
+
+interface LongForm<Input extends Schema, Result extends Schema, Kinds extends string>
+  extends OperationOptions<OutputOf<Input>, Kinds> {
+  /** Lowest role that may call it. `null` admits everybody, even without a token. */
+  readonly role: Role | null
+  /** If there is no input, use `z.void()`. */
+  readonly input: Input
+  /** The client gets the result as this schema parses it. So it gets no fields that the schema does not list. */
+  readonly result: Result
+}
+
+interface Runner<TheCall, Input, Result> {
+  /** True if it uses `Call.until`. Clients then say with `holdMs` how long it may wait. Default: false. */
+  readonly waits?: boolean
+  /** To deny the call, throw a `Rejection` or a `RequestError`. */
+  run(input: Input, call: TheCall): Result | Promise<Result>
+}
+
+interface Opener<TheCall, Input, Opened> {
+  /**
+   * Starts the watch for one client. Returns a feed, or the result of `call.follow`. The node calls a feed at the start
+   * and after each `call.wake()`, but only when the client can receive more. So a feed that reads the state needs no
+   * buffer for a slow client.
+   */
+  open(input: Input, call: TheCall): Opened | Promise<Opened>
 }
 
 /**
@@ -69,59 +100,110 @@ export interface CommandDefinition<M extends Machine, Context, Input extends Sch
  */
 export type Feed<Value> = () => readonly Value[] | null
 
-export interface WatchDefinition<M extends Machine, Context, Input extends Schema, Result extends Schema>
-  extends OperationOptions<Input, Result> {
-  /**
-   * Starts the watch for one client. The node calls the feed at the start and after each `call.wake()`, but only when the
-   * client can receive more. So a feed that reads the state needs no buffer for a slow client.
-   */
-  open(
-    input: OutputOf<Input>,
-    call: WatchCall<M, Context>,
-  ): Feed<Returned<InputOf<Result>>> | Promise<Feed<Returned<InputOf<Result>>>>
+/** A stream that follows the log, and so resumes at any node: see `WatchCall.follow`. */
+export interface Followed<Value = unknown> {
+  /** `null` stands for the machine's events. */
+  readonly select: ((state: never) => Value) | null
 }
 
-/** The kinds of operations. Each is the first segment of their paths. */
-export type Kind = 'commands' | 'queries' | 'watches'
+/** A table, as far as the types of a watch need it. */
+export type Rows<Row> = Pick<ReadonlyTable<unknown>, 'size' | 'first'> & { get(key: string): Row | undefined }
 
-/** A result of `operationsOf`, for the option `operations` of `defineService`. */
-export interface Operation<K extends Kind = Kind, Input = unknown, Result = unknown> {
+/** An operation as the dispatcher sees it. */
+export type AnyOperation = RunOperation | WatchOperation
+
+interface AnyOptions extends OperationOptions<unknown>, CommandOptions<Machine, unknown>, BuiltInOptions {
+  readonly role: Role | null
+  /** `null` if it takes no input. */
+  readonly input: Schema | null
+  /** `null` if results are sent as they are. */
+  readonly result: Schema | null
+}
+
+export interface RunOperation extends AnyOptions, Runner<Call, unknown, unknown> {
+  readonly kind: 'commands' | 'queries'
+}
+
+export interface WatchOperation extends AnyOptions, Opener<WatchCall, unknown, Feed<unknown> | Followed> {
+  readonly kind: 'watches'
+}
+
+/** What code may use of a machine. A later version fits the code if it has all of this. */
+export interface MachineShape<M> {
+  readonly state: StateOf<M>
+  readonly submit: ParsedCommands<M>
+}
+
+/** The long form of an entry in `commands`, `queries` or `watches`: a result of `operationsOf`. */
+export interface Operation<K extends Kind, M, Context, Kinds, Input, Result> {
   readonly kind: K
-  readonly definition: object
   /** Only the compiler has this property. */
-  readonly types?: { readonly input: Input; readonly result: Result }
+  readonly types?: {
+    readonly input: Input
+    readonly result: Result
+    readonly prefixKinds: Kinds
+    readonly machine: (shape: MachineShape<M>) => void
+    readonly context: (context: Context) => void
+  }
 }
 
 /** The result of `operationsOf`. */
-export interface OperationBuilder<M extends Machine, Context> {
-  command<Input extends Schema, Result extends Schema>(
-    definition: CommandDefinition<M, Context, Input, Result>,
-  ): Operation<'commands', InputOf<Input>, OutputOf<Result>>
-  query<Input extends Schema, Result extends Schema>(
-    definition: QueryDefinition<M, Context, Input, Result>,
-  ): Operation<'queries', InputOf<Input>, OutputOf<Result>>
-  watch<Input extends Schema, Result extends Schema>(
-    definition: WatchDefinition<M, Context, Input, Result>,
-  ): Operation<'watches', InputOf<Input>, OutputOf<Result>>
+export interface OperationBuilder<M extends Machine, Context, Scopes extends string = never, More = unknown> {
+  command<Input extends Schema, Result extends Schema, Kinds extends string = never>(
+    definition: LongForm<Input, Result, Kinds> &
+      CommandOptions<M, OutputOf<Input>> &
+      Runner<Call<M, Context, Scopes>, OutputOf<Input>, Returned<InputOf<Result>>> &
+      More,
+  ): NoInfer<Operation<'commands', M, Context, Kinds | Scopes, InputOf<Input>, OutputOf<Result>>>
+  query<Input extends Schema, Result extends Schema, Kinds extends string = never>(
+    definition: LongForm<Input, Result, Kinds> &
+      Runner<QueryCall<M, Context, Scopes>, OutputOf<Input>, Returned<InputOf<Result>>> &
+      More,
+  ): NoInfer<Operation<'queries', M, Context, Kinds | Scopes, InputOf<Input>, OutputOf<Result>>>
+  watch<
+    Input extends Schema,
+    Result extends Schema,
+    Opened extends Source<Returned<InputOf<Result>>>,
+    Kinds extends string = never,
+  >(
+    definition: LongForm<Input, Result, Kinds> &
+      Opener<WatchCall<M, Context, Scopes>, OutputOf<Input>, Opened> &
+      More,
+  ): NoInfer<
+    Operation<
+      'watches',
+      M,
+      Context,
+      Kinds | Scopes,
+      InputOf<Input>,
+      Opened extends Followed<Rows<unknown>> ? Change<OutputOf<Result>> : OutputOf<Result>
+    >
+  >
 }
 
+type Source<Value> = Feed<Value> | Followed<Value | Rows<Value>>
+
 /**
- * Returns the functions that define operations for a machine. `Context` is the result of the service's `setup`.
+ * Returns the functions that define the long form of operations. `Context` is the result of the service's `setup`, and
+ * `Scopes` are the kinds of names for which they use `call.scope`.
  *
  * ```ts
  * const define = operationsOf<typeof ipam>()
  * const leases = define.query({
- *   summary: 'Lists the leases',
  *   role: 'reader',
  *   input: z.strictObject(pageFields),
  *   result: pageOf(lease),
- *   run: (page, call) => call.page(page, (state) => call.scope('pools').list(state.leases, page)),
+ *   run: (page, call) => call.page(page, (state) => state.leases),
  * })
- * export const service = defineService({ machine: ipam, operations: { leases } })
+ * export const service = defineService({ machine: ipam, queries: { leases } })
  * ```
  */
-export const operationsOf = <M extends Machine, Context = undefined>(): OperationBuilder<M, Context> => ({
-  command: (definition) => ({ kind: 'commands', definition }),
-  query: (definition) => ({ kind: 'queries', definition }),
-  watch: (definition) => ({ kind: 'watches', definition }),
+export const operationsOf = <
+  M extends Machine,
+  Context = unknown,
+  Scopes extends string = never,
+>(): OperationBuilder<M, Context, Scopes> => ({
+  command: (definition) => ({ ...definition, kind: 'commands' }),
+  query: (definition) => ({ ...definition, kind: 'queries' }),
+  watch: (definition) => ({ ...definition, kind: 'watches' }),
 })

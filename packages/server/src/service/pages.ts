@@ -2,6 +2,8 @@
 
 import type { Page } from '@quorate/client'
 import { plainJson } from '@quorate/client/base'
+import { Table } from '@quorate/core'
+import { seekEntries } from '@quorate/core/tools'
 import { z } from 'zod'
 import { searchMs } from '../overload/limits.ts'
 
@@ -12,6 +14,12 @@ export const pageFields: {
 } = {
   cursor: z.string().optional().describe('Cursor of the previous page. Default: the first page'),
   limit: z.int().min(1).max(1_000).default(100).describe('Maximum number of items. A page may have fewer'),
+}
+
+/** The parsed `pageFields`. */
+export interface PageInput {
+  readonly cursor?: string | undefined
+  readonly limit: number
 }
 
 /** Returns the schema of a page. */
@@ -34,6 +42,24 @@ export type PageEntry<Item> = readonly [cursor: string, item: Item | undefined] 
  * nothing else while it encodes a page, and the group may have to wait for the node.
  */
 export const pageLengthMax = 1_000_000
+
+/** Yields the entries of a list after a cursor: see `Call.page`. @throws {TypeError} the list ignores the cursor */
+export function* listAfter<Row, Item>(
+  list: Iterable<PageEntry<Row>>,
+  cursor: string | undefined,
+  show: (row: Row, key: string) => Item | undefined,
+): Iterable<PageEntry<Item>> {
+  const rows = seekEntries(list instanceof Table ? list.range() : list, cursor)
+  if (rows !== null) for (const [next, row, key] of rows) yield [next, show(row as Row, key)]
+  else
+    for (const entry of list) {
+      if (entry?.[1] !== undefined && entry[0] === cursor) throw new TypeError(ignoredCursor)
+      yield entry && [entry[0], entry[1] === undefined ? undefined : show(entry[1], entry[0])]
+    }
+}
+
+const ignoredCursor =
+  "The list of call.page must start after the cursor. Or return a table's range, prefix or where itself, and map its rows with the third argument"
 
 /** Returns the first items that fit into a page, or those that `searchMs` suffices to find. */
 export async function fillPage<Item>(

@@ -1,61 +1,78 @@
-// A node as the routes of its service see it.
+// A node as one version of one service sees it.
 
-import type { Status } from '@quorate/client'
+import type { Setting, SettingValue, Status } from '@quorate/client'
 import type { ConfiguredNode, LiveConfig } from '@quorate/cmap-config'
-import {
-  type Caller,
-  type Commands,
-  type Idempotency,
-  type Machine,
-  type PartNames,
-  type PartOf,
-  QuorateError,
-  type Replica,
-  type StateOf,
+import type {
+  CallOptions,
+  CombinedMachine,
+  Commands,
+  EventOf,
+  Machine,
+  Replica,
+  StateOf,
+  SubmitOptions,
 } from '@quorate/core'
-import type { FastifyBaseLogger } from 'fastify'
-import type { Registry } from 'prom-client'
+import { Registry } from 'prom-client'
 import type { z } from 'zod'
 import type { Identities } from '../access/identities.ts'
-import type { Calls } from '../adapters/grpc/calls.ts'
-import { RequestError } from '../adapters/http/failures.ts'
-import { readIdempotency } from '../adapters/http/idempotency.ts'
-import type { CallRequest } from '../adapters/http/read-requests.ts'
-import type { Values } from '../admin/settings/fields.ts'
-import type { Settings } from '../admin/settings/settings.ts'
-import type { Load } from '../admin/status/load.ts'
-import { describeObstacle } from '../admin/status/operator-messages.ts'
-import type { FindProblems, ProblemOptions, Problems } from '../admin/status/problems.ts'
-import type { NewEvent, Timeline } from '../admin/status/timeline.ts'
-import type { EventStreams } from '../dispatch/event-streams.ts'
-import type { Polls } from '../dispatch/polls.ts'
+import { RequestError } from '../errors.ts'
 import { type FairScheduler, hasLeft, nobody } from '../overload/fair-scheduler.ts'
 import type { HttpLimits } from '../overload/limits.ts'
+import type { Log } from '../overload/log-limits.ts'
+import { limitErrors } from '../overload/log-limits.ts'
+import type { FindProblems, NewEvent, ProblemOptions } from './reports.ts'
+import { Topics } from './topics.ts'
 
-/** Objects that all services on a node share. */
+/** What all services on a node share. */
 export interface NodeHost {
-  /** Returns the limits of this node's HTTP interface at present. */
+  /** The replica of the whole machine. */
+  readonly replica: Replica
+  readonly machine: Machine
   readonly limits: () => HttpLimits
-  /** See `ServiceNode.pageUrl`. */
   readonly pageUrl: () => string | null
-  readonly identities: Identities
   readonly listNodes: () => readonly ConfiguredNode[]
-  readonly log: FastifyBaseLogger | null
-  readonly majority: Majority
-  readonly load: Load
-  readonly polls: Polls
-  readonly problems: Problems
-  readonly timeline: Timeline
-  readonly calls: Calls
   readonly status: () => Status
-  readonly streams: EventStreams
-  readonly metrics: Registry
-  readonly settings: Settings
+  readonly identities: Identities
+  readonly log: Log
   readonly scheduler: FairScheduler
+  readonly majority: { check(): void }
+  readonly load: { timed<All extends object>(commands: All): All }
+  readonly problems: { add(find: FindProblems, options: ProblemOptions): void }
+  readonly timeline: { record(event: NewEvent): void }
+  readonly settings: NodeSettings & {
+    addForNode<Schema extends z.ZodObject>(
+      prefix: string,
+      schema: Schema,
+      owner: SettingsOwner,
+    ): Promise<LiveConfig<z.output<Schema>>>
+    addForGroup(prefix: string, schema: z.ZodObject, values: GroupValues, owner: SettingsOwner): unknown
+  }
 }
 
-export interface Closable {
-  close(): unknown
+/** The settings of all services on a node, by their full names. */
+export interface NodeSettings {
+  list(): Setting[]
+  /** @throws {RequestError} `not-found` */
+  get(name: string): Setting
+  /** @param value `undefined` restores the default @param by name of the identity */
+  change(name: string, value: SettingValue | undefined, by: string): Promise<Setting>
+}
+
+/** The version of a service that has declared some settings. They are in force only while it runs. */
+export type SettingsOwner = Pick<ServiceNode, 'isRunning' | 'defer'>
+
+type Values = Readonly<Record<string, SettingValue>>
+
+/** The place in the replicated state that has the values. */
+export interface GroupValues {
+  /** Returns the values as this replica has applied them. */
+  peek(): Values
+  /** Linearizable read. @throws {QuorateError} also while the group runs another version of the machine */
+  read(call: CallOptions): Promise<Values>
+  /** Changes these values atomically, and keeps all others. */
+  submit(changes: Values): Promise<unknown>
+  /** Calls `listener` after each change. Returns a function that ends this. */
+  subscribe(listener: () => void): () => void
 }
 
 /** Settings that all nodes share, as a part of the replicated state. */
@@ -68,36 +85,56 @@ export interface SharedConfig<State, Schema extends z.ZodObject> {
   submit(changes: Partial<z.output<Schema>>): Promise<unknown>
 }
 
-type PreviousNode<Previous> = Previous extends Machine ? ServiceNode<Previous> : undefined
+/** The service for which a node stands. By default, it stands for the whole machine, in whichever version. */
+interface NodeRole<M extends Machine> {
+  readonly part?: string | null
+  readonly machine?: M | undefined
+  readonly topics?: ((event: EventOf<M>) => readonly string[]) | undefined
+  readonly isRunning?: () => boolean
+}
 
-/** One node of a service: its replica, and what its routes need to handle requests. */
+/** One node of a service: its replica, and what its `setup` and its operations need. */
 export class ServiceNode<M extends Machine = Machine> {
   readonly replica: Replica<M>
   readonly nodeid: number
   /** The identities of the group's clients. */
   readonly identities: Identities
-  /** Requests with delayed responses. */
-  readonly polls: Polls
-  readonly streams: EventStreams
-  /** Remote procedure calls. To speak gRPC, set `calls.served`. */
-  readonly calls: Calls
-  /** Metrics of this node: `new Gauge({ …, registers: [node.metrics] })` adds one. */
-  readonly metrics: Registry
+  /** The machine's events, by the service's `topics`. */
+  readonly topics: Topics<EventOf<M>>
+  /** Metrics of this service: `new Gauge({ …, registers: [node.metrics] })` adds one. */
+  readonly metrics: Registry = new Registry()
+  readonly log: Log
   readonly #host: NodeHost
   /** Starts the names of the service's settings. It is empty, or the name of a part with a dot. */
   readonly #prefix: string
+  readonly #version: number
+  readonly #isRunning: () => boolean
+  readonly #deferred = new Set<() => unknown>()
 
-  constructor(replica: Replica<M>, host: NodeHost, prefix: string) {
-    const { identities, polls, streams, metrics } = host
+  constructor(
+    replica: Replica<M>,
+    host: NodeHost,
+    { part, machine, topics, isRunning = () => true }: NodeRole<M> = {},
+  ) {
     this.replica = replica
     this.nodeid = replica.status.self.nodeid
-    this.identities = identities
-    this.polls = polls
-    this.calls = host.calls
-    this.streams = streams
-    this.metrics = metrics
+    this.identities = host.identities
+    this.log = host.log
+    this.topics = new Topics(replica, topics, limitErrors(host.log).error)
     this.#host = host
-    this.#prefix = prefix
+    this.#prefix = part ? `${part}.` : ''
+    this.#version = machine?.version ?? Number.POSITIVE_INFINITY
+    this.#isRunning = isRunning
+  }
+
+  /** True while this version of the service gets the calls. Only then are its settings, metrics and problems shown. */
+  get isRunning(): boolean {
+    return this.#isRunning()
+  }
+
+  /** True once the group has switched to a later version. */
+  get isOutdated(): boolean {
+    return this.replica.version > this.#version
   }
 
   /** State of this replica, which may be out of date. */
@@ -105,7 +142,7 @@ export class ServiceNode<M extends Machine = Machine> {
     return this.replica.state
   }
 
-  /** The group as this node sees it: the response of /status, without the names of effects. */
+  /** The group as this node sees it: the result of the query `status`, without the names of effects. */
   get status(): Status {
     return this.#host.status()
   }
@@ -116,7 +153,7 @@ export class ServiceNode<M extends Machine = Machine> {
   }
 
   /** The settings of all services on this node, by their full names. */
-  get settings(): Pick<Settings, 'list' | 'get' | 'change'> {
+  get settings(): NodeSettings {
     return this.#host.settings
   }
 
@@ -139,26 +176,16 @@ export class ServiceNode<M extends Machine = Machine> {
    * @throws {QuorateError} `NoQuorum`: this node has had no majority for longer than `limits.deadlineMs`
    */
   get submit(): Commands<M> {
-    return this.#submit(undefined)
+    return this.submitWith({})
   }
 
-  /**
-   * Like `submit`, for the one command that a request stands for. If the request has an `Idempotency-Key`, the command
-   * is applied only once, and each copy of the request gets its outcome. So the command's input must follow from the
-   * request alone, and the route's response from the command's outcome. Give the route the schema `idempotencyHeaders`.
-   *
-   * @param request `null` submits the command without a key
-   * @param caller becomes `ctx.caller` in the reducer. Default: none
-   * @throws {RequestError} `bad-request`: the key or the deadline is malformed
-   */
-  submitFor(request: CallRequest | null, caller?: Caller): Commands<M> {
-    return this.#submit(request === null ? undefined : readIdempotency(request), caller)
-  }
-
-  #submit(idempotency: Idempotency | undefined, caller?: Caller): Commands<M> {
+  /** Like `submit`, with these options of `Replica.with`. In an operation, use `call.submit` instead. */
+  submitWith({ idempotency, caller, isParsed }: Omit<SubmitOptions, keyof CallOptions>): Commands<M> {
     const { majority, load } = this.#host
     majority.check()
-    return load.timed(this.replica.with({ deadlineMs: this.limits.deadlineMs, idempotency, caller }).submit)
+    return load.timed(
+      this.replica.with({ deadlineMs: this.limits.deadlineMs, idempotency, caller, isParsed }).submit,
+    )
   }
 
   /**
@@ -235,18 +262,34 @@ export class ServiceNode<M extends Machine = Machine> {
    * ```
    */
   addProblems(find: FindProblems, options: ProblemOptions = {}): void {
-    this.#host.problems.add(find, options)
+    this.#host.problems.add(() => (this.isRunning ? find() : []), options)
   }
 
-  /** Returns the node for the routes of one part of a combined machine, as in `service.routes(app, node.part('locks'))`. */
-  part<Name extends PartNames<M>>(name: Name): ServiceNode<PartOf<M, Name>> {
-    return new ServiceNode(this.replica.part(name), this.#host, `${this.#prefix}${name}.`)
+  /**
+   * Returns the replica of another part of `combineServices`. Its commands bypass the permissions of that part.
+   *
+   * @throws {TypeError} no part has this machine as its newest version
+   */
+  findPart<Part extends Machine>(machine: Part): Replica<Part> {
+    const { parts = {} } = this.#host.machine as Partial<CombinedMachine>
+    const name = Object.keys(parts).find((each) => parts[each] === machine)
+    if (name !== undefined) return this.#host.replica.part(name as never) as Replica as Replica<Part>
+    throw new TypeError(`Add the service of the machine '${machine.name}' to the parts of combineServices`)
   }
 
-  /** The node for the machine's `previous` version, which the group runs until it switches: see `Replica.previous`. */
-  get previous(): PreviousNode<M['previous']> {
-    const replica: Replica | undefined = this.replica.previous
-    return (replica && new ServiceNode(replica, this.#host, this.#prefix)) as PreviousNode<M['previous']>
+  /**
+   * Runs a function when the node closes, or when the group has switched to a later version. Returns a function that
+   * cancels this.
+   */
+  defer(end: () => unknown): () => void {
+    this.#deferred.add(end)
+    return () => void this.#deferred.delete(end)
+  }
+
+  /** Runs the deferred functions. Only the server calls this. */
+  async close(): Promise<void> {
+    this.topics.close()
+    await Promise.all([...this.#deferred].map(async (end) => end()))
   }
 
   /**
@@ -257,13 +300,13 @@ export class ServiceNode<M extends Machine = Machine> {
    * @throws {TypeError} the schema cannot describe settings, or a name is in use
    */
   trackConfig<Schema extends z.ZodObject>(schema: Schema): Promise<LiveConfig<z.output<Schema>>> {
-    return this.#host.settings.addForNode(this.#prefix, schema)
+    return this.#host.settings.addForNode(this.#prefix, schema, this)
   }
 
   /**
    * Declares settings of the group, which reducers may read. A change on any node becomes the group's. A setting is
    * called `NAME`, or `PART.NAME` in a part. By default, its key in Corosync's map starts with `quorate.GROUP.` Call
-   * this while the routes are added.
+   * this in `setup`.
    *
    * @throws {TypeError} the schema cannot describe settings, or a name is in use
    */
@@ -274,66 +317,16 @@ export class ServiceNode<M extends Machine = Machine> {
   }: SharedConfig<StateOf<M>, Schema>): void {
     const { replica } = this
     const selectValues = select as (state: StateOf<M>) => Values
-    this.#host.settings.addForGroup(this.#prefix, schema, {
-      peek: () => selectValues(replica.state),
-      read: (call) => replica.read(selectValues, call),
-      submit: (changes) => submit(changes as Partial<z.output<Schema>>),
-      subscribe: (listener) => replica.subscribe(selectValues, listener),
-    })
-  }
-}
-
-/**
- * Rejects requests while this node has no majority. Whenever a node joins or leaves, the majority is missing for a
- * moment. So requests are rejected only after `graceMs`.
- */
-export class Majority {
-  readonly #replica: Replica
-  readonly #ends: readonly (() => void)[]
-  #timer: NodeJS.Timeout | null = null
-  #isLost = false
-
-  /** @param lost called when `check` starts to throw, so that waiting requests can fail with the error */
-  constructor(replica: Replica, graceMs: () => number, lost: (error: QuorateError) => void) {
-    this.#replica = replica
-    const lose = (): void => {
-      this.#isLost = true
-      lost(this.#error())
-    }
-    const begin = (): void => {
-      this.#timer ??= setTimeout(lose, graceMs())
-    }
-    this.#ends = [
-      replica.on('no-quorum', begin),
-      replica.on('down', begin),
-      replica.on('primary', () => this.#regain()),
-      replica.on('stopped', lose),
-    ]
-    if (!replica.status.primary) begin()
-  }
-
-  /** @throws {QuorateError} `NoQuorum`, or the reason why the replica has ended */
-  check(): void {
-    if (!this.#isLost) return
-    const { ended, primary } = this.#replica.status
-    if (ended !== null || !primary) throw this.#error()
-  }
-
-  close(): void {
-    for (const end of this.#ends) end()
-    this.#regain()
-  }
-
-  #error(): QuorateError {
-    const { ended, obstacle } = this.#replica.status
-    if (ended !== null) return new QuorateError(ended.code, ended.message, { outcome: 'unapplied' })
-    const why = obstacle === null ? 'This node has no majority' : describeObstacle(obstacle)
-    return new QuorateError('NoQuorum', why, { outcome: 'unapplied' })
-  }
-
-  #regain(): void {
-    if (this.#timer !== null) clearTimeout(this.#timer)
-    this.#timer = null
-    this.#isLost = false
+    this.#host.settings.addForGroup(
+      this.#prefix,
+      schema,
+      {
+        peek: () => selectValues(replica.state),
+        read: (call) => replica.read(selectValues, call),
+        submit: (changes) => submit(changes as Partial<z.output<Schema>>),
+        subscribe: (listener) => replica.subscribe(selectValues, listener),
+      },
+      this,
+    )
   }
 }

@@ -12,4 +12,4 @@ export interface JobsContext {
   readonly changes: JobChanges
 }
 
-export const define = operationsOf<typeof jobs, JobsContext>()
+export const define = operationsOf<typeof jobs, JobsContext, 'jobs'>()

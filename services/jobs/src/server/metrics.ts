@@ -1,6 +1,7 @@
 // Metrics of the jobs. Each node reports the jobs and runs of the whole group.
 
-import { addGauges, allow, failures, type Routes, Scope } from '@quorate/server'
+import { addGauges, Scope } from '@quorate/server'
+import { allow, failures, type Routes } from '@quorate/server/http'
 import { Counter, Gauge, Registry } from 'prom-client'
 import { z } from 'zod'
 import type { ReadonlyJobsState } from '../machine/state.ts'

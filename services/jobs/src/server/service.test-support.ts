@@ -1,9 +1,8 @@
 // Three nodes of the job service in this process, which run real commands.
 
 import { JobClient } from '@quorate/client'
-import { DevGroup, type DevOptions, type Routes } from '@quorate/server'
-import { jobs } from '../machine/machine.ts'
-import type { JobsNode } from './define.ts'
+import { DevGroup, type DevOptions } from '@quorate/server'
+import type { jobs } from '../machine/machine.ts'
 import { jobService } from './service.ts'
 
 export interface Context {
@@ -22,9 +21,8 @@ export const headers = { authorization: `Bearer ${token}` }
 
 /** Opens the nodes. Only the first two run jobs with handlers. */
 export async function openJobs(options: DevOptions = {}): Promise<Context> {
-  const routes = (app: Routes, node: JobsNode) =>
-    jobService({ kinds: node.nodeid === 3 ? ['command'] : ['command', 'handler'] }).routes(app, node)
-  const group = await DevGroup.open({ machine: jobs, routes }, { ...patient, ...options })
+  const service = jobService(({ nodeid }) => ({ kinds: nodeid === 3 ? ['command'] : ['command', 'handler'] }))
+  const group = await DevGroup.open(service, { ...patient, ...options })
   await group.createToken('ann', { role: 'operator', token })
   const urls = [3, 1, 2].map((nodeid) => group.url(nodeid))
   const open = (options: { token?: string }) => new JobClient({ urls, responseTimeoutMs: 60_000, ...options })

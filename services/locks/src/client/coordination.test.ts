@@ -3,7 +3,7 @@
 import { createServer } from 'node:http'
 import { json } from 'node:stream/consumers'
 import { Fence, LockClient, ServiceError, type Session, shared } from '@quorate/client'
-import { eventText, listen } from '@quorate/server'
+import { eventText, listen } from '@quorate/server/internal'
 import { equal, is, ok, throws } from 'uvu/assert'
 import { clientSuite, openSessions } from './client-suite.test-support.ts'
 

@@ -5,7 +5,7 @@ import { createServer, type IncomingMessage, request, type Server, type ServerRe
 import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { LockClient } from '@quorate/client'
-import { listen } from '@quorate/server'
+import { listen } from '@quorate/server/internal'
 import { suite } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
 import { Relay } from '../../../../test/support/relay.ts'

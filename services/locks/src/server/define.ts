@@ -9,7 +9,7 @@ import type { Renewals } from './renewals.ts'
 export type LockNode = ServiceNode<typeof locks>
 
 /** `call.context` returns the renewals that a session's next renewal joins. */
-export const define = operationsOf<typeof locks, (session: string) => Renewals>()
+export const define = operationsOf<typeof locks, (session: string) => Renewals, 'locks'>()
 
 export const topic = {
   anyGrant: 'grants',
@@ -30,9 +30,11 @@ export function topicsOf(event: LockEvent): readonly string[] {
 
 /**
  * Returns a session's full name. Two clients that choose the same `id` get different sessions. It starts with the
- * client's name, so that a node can check the owner even if its state is out of date.
+ * client's name, so that a node can check the owner even if its state is out of date. The names of users contain
+ * colons, which are escaped: otherwise, `user:eve` would own the sessions of `user:eve:x`.
  */
-export const sessionName = ({ name }: Identity, id: string): string => `${name}:${id}`
+export const sessionName = ({ name }: Identity, id: string): string =>
+  `${name.replace(/[%:]/g, encodeURIComponent)}:${id}`
 
 /** @throws {RequestError} `forbidden`: the session belongs to another client */
 export function checkOwner(identity: Identity, session: string): void {

@@ -11,11 +11,11 @@ const never = new AbortController().signal
 
 /** Holds a lock with a session that outlasts the test, even on a busy host. */
 const hold = ({ nodes }: Context, nodeid: number, lock: string, signal = never): Promise<HeldLock> =>
-  lockHolder(nodes.node(nodeid).service, 300_000)(lock, `test on node ${nodeid}`, signal)
+  lockHolder(nodes.node(nodeid).replica, 300_000)(lock, `test on node ${nodeid}`, signal)
 
 /** Holds a lock on node 1, with a session that needs renewals during the test. */
 const holdBriefly = ({ nodes }: Context, lock: string): Promise<HeldLock> =>
-  lockHolder(nodes.node(1).service, 8_000)(lock, 'test on node 1', never)
+  lockHolder(nodes.node(1).replica, 8_000)(lock, 'test on node 1', never)
 
 test('a released lock goes to the next node, with a higher token', async (context) => {
   const first = await hold(context, 1, 'a')
@@ -82,8 +82,8 @@ for (const [what, isApplied] of [
         if (!isApplied) await acquire(input)
       },
     }
-    const cutOff = { submit, state: replica.state, subscribe: () => () => {} }
-    const waiting = lockHolder({ replica: cutOff, nodeid: 1 } as never, ttlMs)('g', 'test', never)
+    const cutOff = { submit, status: replica.status, state: replica.state, subscribe: () => () => {} }
+    const waiting = lockHolder(cutOff as never, ttlMs)('g', 'test', never)
     match((await waiting.catch((error) => error)).message, 'cut off')
   })
 
@@ -91,6 +91,7 @@ test('a node stops waiting for a lock if its session expires while the node is p
   await nodes.acquire(await nodes.openSession(), 'j')
   const { replica } = nodes.node(1)
   const paused = {
+    status: replica.status,
     submit: replica.submit,
     get state() {
       return replica.state
@@ -102,7 +103,7 @@ test('a node stops waiting for a lock if its session expires while the node is p
       return () => {}
     },
   }
-  const waiting = lockHolder({ replica: paused, nodeid: 1 } as never, ttlMs)('j', 'test', never)
+  const waiting = lockHolder(paused as never, ttlMs)('j', 'test', never)
   match((await waiting.catch((error) => error)).message, 'cut off')
 })
 

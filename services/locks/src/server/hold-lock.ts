@@ -41,8 +41,8 @@ export type HoldLock = (
  * @param ttlMs how long this node can be cut off before others get the lock. `HeldLock.signal` fires up to 5 s
  * earlier. Default: the group's default, which survives the death of another host
  */
-export function lockHolder({ replica, nodeid }: LockNode, ttlMs: number | null = null): HoldLock {
-  const client = clientOfNode(nodeid)
+export function lockHolder(replica: LockNode['replica'], ttlMs: number | null = null): HoldLock {
+  const client = clientOfNode(replica.status.self.nodeid)
   const renewals = new Renewals(300, async (sessions) => replica.submit.keepAlive(sessions))
   return async (lock, holder, signal, { wait } = { wait: true }) => {
     signal.throwIfAborted()

@@ -1,13 +1,13 @@
 // Metrics of the locks. The number of grants differs between nodes. All other metrics are the
 // same on all nodes that are up to date.
 
-import { addGauges, checkQuota, type Topics } from '@quorate/server'
+import { addGauges } from '@quorate/server'
+import { checkQuota } from '@quorate/server/internal'
 import { Counter } from 'prom-client'
-import type { LockEvent } from '../machine/events.ts'
 import { type LockNode, topic } from './define.ts'
 
 /** Adds metrics to a node, and warns before the memory for locks is used up. */
-export function measure(node: LockNode, topics: Topics<LockEvent>): void {
+export function measure(node: LockNode): void {
   addGauges(node.metrics, 'quorate_locks_', {
     sessions: ['Sessions', () => node.state.sessions.size],
     in_use: [
@@ -29,7 +29,7 @@ export function measure(node: LockNode, topics: Topics<LockEvent>): void {
     help: 'Lock requests granted since this node started',
     registers: [node.metrics],
   })
-  topics.subscribe(topic.anyGrant, (event) => {
+  node.topics.subscribe(topic.anyGrant, (event) => {
     if (event !== null) grants.inc()
   })
 }

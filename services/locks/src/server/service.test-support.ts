@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { MemoryNetwork } from '@quorate/core'
 import { DevGroup, type DevOptions, type OpenNode } from '@quorate/server'
 import { suite, type Test } from 'uvu'
+import { countPolls } from '../../../../test/support/count-polls.ts'
 import type { LockReplica, locks } from '../machine/machine.ts'
 import { lockService } from './service.ts'
 
@@ -116,13 +117,13 @@ export class Nodes {
   }
 
   /** Returns how many long polls a node holds open. */
-  polling(node = 1): number {
-    return this.node(node).service.polls.count
+  polling(node = 1): Promise<number> {
+    return countPolls(this.node(node))
   }
 
   /** Resolves when a node holds exactly `polls` long polls open. Default: one long poll, on node 1. */
   async untilPolling({ polls = 1, node = 1 } = {}): Promise<void> {
-    while (this.node(node).service.polls.count !== polls) await sleep(2)
+    while ((await this.polling(node)) !== polls) await sleep(2)
   }
 
   close(): Promise<void> {

@@ -5,18 +5,20 @@ import { config } from '../machine/config.ts'
 import { locks } from '../machine/machine.ts'
 import { topicsOf } from './define.ts'
 import { measure } from './metrics.ts'
-import { lockOperations } from './operations/locks.ts'
-import { operatorOperations } from './operations/operators.ts'
-import { requestOperations } from './operations/requests.ts'
-import { sessionOperations } from './operations/sessions.ts'
+import { lockQueries, lockWatches } from './operations/locks.ts'
+import { operatorCommands, operatorQueries } from './operations/operators.ts'
+import { requestCommands, requestQueries } from './operations/requests.ts'
+import { sessionCommands, sessionQueries, sessionWatches } from './operations/sessions.ts'
 import { groupRenewals } from './renewals.ts'
 
-/** Runs the lock service with `serve`, or within a combined machine with `lockService.routes`. */
+/** Runs the lock service with `serve`, or as the part `locks` of `combineServices`. */
 export const lockService = defineService({
   machine: locks,
   namespace: 'locks',
   prefixKinds: ['locks'],
-  operations: { ...sessionOperations, ...requestOperations, ...lockOperations, ...operatorOperations },
+  commands: { ...sessionCommands, ...requestCommands, ...operatorCommands },
+  queries: { ...sessionQueries, ...requestQueries, ...lockQueries, ...operatorQueries },
+  watches: { ...sessionWatches, ...lockWatches },
   topics: topicsOf,
   statuses: {
     'bad-request': 400,
@@ -29,8 +31,8 @@ export const lockService = defineService({
     'too-many-values': 507,
     'too-many-bytes': 507,
   },
-  setup(_, node, topics) {
-    measure(node, topics)
+  setup(node) {
+    measure(node)
     node.shareConfig({
       schema: config,
       select: (state) => state.config,

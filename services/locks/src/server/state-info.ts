@@ -2,7 +2,7 @@
 
 import { createHash } from 'node:crypto'
 import type { LockInfo, RequestInfo, RequestStatus, SessionDetails, TaggedLock } from '@quorate/client'
-import { pageLengthMax } from '@quorate/server'
+import { pageLengthMax } from '@quorate/server/internal'
 import { type RequestName, statusOf } from '../machine/acquire.ts'
 import { reject } from '../machine/rejections.ts'
 import {

@@ -1,8 +1,9 @@
 // `quorate cluster`: creates a Corosync cluster, and adds and removes its hosts.
 
 import { isIPv6 } from 'node:net'
+import type { JoinTokenInfo } from '@quorate/client'
 import { JobClient, ServiceError } from '@quorate/client'
-import { pause, type Request } from '@quorate/client/base'
+import { pause } from '@quorate/client/base'
 import {
   CliError,
   type Command,
@@ -21,7 +22,6 @@ import { hostPaths, leavingMs, totemSettings } from './conf.ts'
 import { readOwnClusterId } from './host.ts'
 import { type JoinToken, parseToken } from './invitation.ts'
 import { refreshNodeList } from './peers.ts'
-import type { Removal, TokenInfo } from './routes.ts'
 import {
   createJoinToken,
   hostPattern,
@@ -115,10 +115,10 @@ export function clusterCommands(cli: Command, io: Io): void {
     tokens
       .command('ls')
       .description('list the valid join tokens of all hosts')
-      .option('--json', 'print the response of GET /cluster/tokens')
+      .option('--json', 'print the tokens as JSON')
       .action(({ json }, self) =>
         withClient(GroupClient, self, io, async (client) => {
-          const all = await ask<TokenInfo[]>(client, { method: 'GET', path: '/cluster/tokens' }, io)
+          const all = await client.cluster.query.tokens().catch(adviseUnmanaged)
           if (json) await io.out(JSON.stringify(all))
           else if (all.length > 0) await io.out(formatTokens(all))
           else io.problem('There are no valid join tokens')
@@ -133,7 +133,7 @@ export function clusterCommands(cli: Command, io: Io): void {
       .argument('<id>', 'id from "cluster token ls"', parseTokenId)
       .action((id, _, self) =>
         withClient(GroupClient, self, io, async (client) => {
-          await ask(client, { method: 'DELETE', path: `/cluster/tokens/${id}` }, io)
+          await client.cluster.submit.revokeToken({ id }).catch(adviseUnmanaged)
           await io.out(`Revoked the join token ${id}`)
         }),
       ),
@@ -155,7 +155,7 @@ export function clusterCommands(cli: Command, io: Io): void {
       .addHelpText('after', removeNotes)
       .action((given, { killJobs = false, json }, self) =>
         withClient(GroupClient, self, io, async (client) => {
-          const node = Number(await findNode(client, given))
+          const node = await findNode(client, given)
           const { voters } = await remove(client, node, killJobs, io)
           await io.out(
             json ? JSON.stringify({ node, voters }) : `Node ${node} is removed. ${describeVoters(voters)}`,
@@ -201,7 +201,7 @@ function parseTokenId(text: string): string {
   throw new InvalidArgumentError('It must be an id from "quorate cluster token ls": 12 hexadecimal digits.')
 }
 
-const formatTokens = (all: readonly TokenInfo[]): string =>
+const formatTokens = (all: readonly JoinTokenInfo[]): string =>
   table([
     ['ID', 'CREATED ON', 'EXPIRES', 'USED BY'],
     ...all.map(({ id, inviter, expiresAtMs, isUsed, node }) => [
@@ -212,33 +212,24 @@ const formatTokens = (all: readonly TokenInfo[]): string =>
     ]),
   ])
 
-/** Sends a request to a route that exists only in a managed cluster. @param advice what to do in other clusters */
-const ask = <T>(
-  client: GroupClient,
-  request: Request,
-  io: Io,
-  advice = 'It has no join tokens',
-): Promise<T> =>
-  repeatWhileWaiting<T>(client.nodes, request, io).catch((error) => {
-    if (!(error instanceof ServiceError && error.code === 'no-such-route')) throw error
-    throw new CliError(1, `"quorate cluster" does not manage the corosync.conf of this node. ${advice}`)
-  })
+/** @param advice what to do in a cluster that `quorate cluster` does not manage */
+function adviseUnmanaged(error: unknown, advice = 'It has no join tokens'): never {
+  if (!(error instanceof ServiceError && error.code === 'unmanaged-cluster')) throw error
+  throw new CliError(1, plain(`${error.message}. ${advice}`))
+}
 
 /**
  * Removes a node, and waits until its host has left. The group completes this even without this command.
  *
  * @throws {CliError} a host that was reachable has not left
  */
-async function remove(client: GroupClient, nodeid: number, killJobs: boolean, io: Io): Promise<Removal> {
+async function remove(client: GroupClient, nodeid: number, killJobs: boolean, io: Io) {
   const before = await client.status()
   const wasPresent = before.nodes.some(({ node, state }) => node === nodeid && state !== 'silent')
-  const request = {
-    method: 'DELETE',
-    path: `/cluster/nodes/${nodeid}?killJobs=${killJobs}`,
-    responseTimeoutMs,
-  } as const
+  const submit = () =>
+    client.cluster.submit.remove({ node: nodeid, killJobs }, { responseTimeoutMs, signal: io.signal })
   const advice = 'Run "quorate members remove", and then delete the host from the node list yourself'
-  const removal = await ask<Removal>(client, request, io, advice)
+  const removal = await repeatWhileWaiting(submit, io).catch((error) => adviseUnmanaged(error, advice))
   // The others give up on a host after this time, and drop it from their lists.
   const endMs = wasPresent ? performance.now() + leavingMs - 2 * lookMs : Number.POSITIVE_INFINITY
   for (const say = sayWaiting(io); ; await pause(lookMs, io.signal)) {

@@ -5,15 +5,16 @@ import { promisify } from 'node:util'
 import { pause } from '@quorate/client/base'
 import { findDaemon } from '@quorate/corosync-ffi'
 import { editNodeList, leaveCluster, type NodeListChanges } from '@quorate/privileged'
-import { type FoundProblem, findCa, type Routes, type ServiceNode } from '@quorate/server'
+import type { FoundProblem, ServiceNode } from '@quorate/server'
+import { findCa } from '@quorate/server/internal'
 import { type HostPaths, leavingMs, replaceFile } from './conf.ts'
+import { derivePeerToken } from './operations.ts'
 import { fetchRosters, mergeRosters, type PeerAccess } from './peers.ts'
 import { findPending, isEmpty, listEntries, readRoster } from './roster.ts'
-import { derivePeerToken } from './routes.ts'
 
 export interface FollowerOptions extends Pick<PeerAccess, 'port' | 'hasOwnCertificate'> {
   readonly paths: HostPaths
-  readonly log: Pick<Routes['log'], 'info' | 'warn'>
+  readonly log: Pick<ServiceNode['log'], 'info' | 'warn'>
 }
 
 const intervalMs = 500

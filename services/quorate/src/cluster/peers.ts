@@ -2,7 +2,8 @@
 // not know the nodes with which it could form a majority, and Corosync forms no stable ring until it knows them.
 
 import { isIPv6 } from 'node:net'
-import { errorOf, Node, NoResponse, resultOf } from '@quorate/client/base'
+import type { ClusterOperations } from '@quorate/client'
+import { errorOf, Node, NoResponse, prepareCallsOf } from '@quorate/client/base'
 import { editNodeList, type NodeListChanges } from '@quorate/privileged'
 import { plain } from '@quorate/server/command-line'
 import { findClusterId, type HostPaths, listValues, readIfExists } from './conf.ts'
@@ -33,14 +34,15 @@ export async function fetchRosters(
   addresses: readonly string[],
   signal: AbortSignal,
 ): Promise<NodeListChanges[]> {
+  const { request, read } = prepareCallsOf<ClusterOperations>('cluster')('queries', 'roster', { token })
   const failures = new Set<string>()
   const ask = async (address: string, ca: string | undefined): Promise<NodeListChanges[]> => {
-    const node = new Node(`https://${isIPv6(address) ? `[${address}]` : address}:${port}`, { token, ca })
-    const response = await node.attempt({ method: 'GET', path: '/cluster/nodes', responseTimeoutMs, signal })
+    const node = new Node(`https://${isIPv6(address) ? `[${address}]` : address}:${port}`, { ca })
+    const response = await node.attempt({ ...request, responseTimeoutMs, signal })
     node.close()
     if (response instanceof NoResponse) {
       if (response.isAccepted) failures.add(`${node.url}: ${response.message}`)
-    } else if (response.status === 200) return [resultOf(response)]
+    } else if (response.status === 200) return [read(response)]
     else failures.add(`${node.url}: ${errorOf(response).message}`)
     return []
   }

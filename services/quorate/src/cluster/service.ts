@@ -1,23 +1,26 @@
 // The part of `quorate serve` that `quorate cluster` relies on.
 
-import type { Routes, ServiceNode } from '@quorate/server'
+import type { ServicePart } from '@quorate/server/internal'
+import { defineStatelessService } from '@quorate/server/internal'
 import { findClusterId, hostPaths, readIfExists } from './conf.ts'
 import { type FollowerOptions, followRoster } from './follower.ts'
-import { clusterRoutes } from './routes.ts'
+import type { ManagedHost } from './operations.ts'
+import { commands, queries } from './operations.ts'
 
-/** Does nothing unless `quorate cluster` manages this host's corosync.conf. */
-export function serveCluster(
-  app: Routes,
-  node: ServiceNode,
-  options: Omit<FollowerOptions, 'paths' | 'log'>,
-): void {
-  const clusterId = node.nodeList.length === 0 ? null : readClusterId(hostPaths.conf)
-  if (clusterId === null) return
-  clusterRoutes(app, node, clusterId, hostPaths)
-  const stop = new AbortController()
-  app.addHook('preClose', async () => stop.abort())
-  void followRoster(node, { ...options, paths: hostPaths, log: app.log }, stop.signal)
-}
+/** Rejects all calls unless `quorate cluster` manages this host's corosync.conf. */
+export const clusterService = (options: Omit<FollowerOptions, 'paths' | 'log'>): ServicePart =>
+  defineStatelessService({
+    commands,
+    queries,
+    setup(node): ManagedHost | null {
+      const clusterId = node.nodeList.length === 0 ? null : readClusterId(hostPaths.conf)
+      if (clusterId === null) return null
+      const stop = new AbortController()
+      node.defer(() => stop.abort())
+      void followRoster(node, { ...options, paths: hostPaths, log: node.log }, stop.signal)
+      return { clusterId, paths: hostPaths }
+    },
+  })
 
 function readClusterId(path: string): string | null {
   try {

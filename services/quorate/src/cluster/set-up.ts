@@ -5,7 +5,7 @@ import { once } from 'node:events'
 import { chownSync, existsSync, readFileSync } from 'node:fs'
 import { get } from 'node:https'
 import { type NodeReport, ServiceError, type Status } from '@quorate/client'
-import { longWaitMs, type Nodes, pause, type Request, resultOf } from '@quorate/client/base'
+import { longWaitMs, pause, resultOf } from '@quorate/client/base'
 import { editNodeList, leaveCluster } from '@quorate/privileged'
 import { CliError, plain } from '@quorate/server/command-line'
 import { announceWait, defaultPort, operatorSocket, withoutRepeats } from '../connection.ts'
@@ -26,7 +26,6 @@ import {
   writeInvitation,
 } from './host.ts'
 import { createToken, formatToken, hashCa, type JoinToken, proveToken, unseal } from './invitation.ts'
-import type { Admitted, Invited, TokenInfo, Waiting } from './routes.ts'
 
 /** The characters of `HOST` and `HOST:PORT`. */
 export const hostPattern: RegExp = /^[\w.:[\]-]+$/
@@ -93,7 +92,7 @@ export async function init({ addresses: given, tokenMs, backup }: InitOptions, i
   await whileWaiting(io, 'systemd', startUnits(clusterId, lacksKey))
   await using client = connectLocally(io)
   await untilReady(client, io)
-  resultOf(await client.nodes.ask(() => ({ method: 'PUT', path: '/tls', responseTimeoutMs })))
+  await client.admin.submit.enableTls(undefined, { responseTimeoutMs })
   return await invite(client, clusterId)
 }
 
@@ -135,11 +134,14 @@ export async function join({ url, token, addresses: given, ca }: JoinOptions, io
     onWait: io.problem,
   })
   const credentials = { proof: proveToken(token), secret: await ensureHostSecret() }
-  const post = <T>(path: string, fields?: object): Promise<T> =>
-    repeatWhileWaiting(inviter.nodes, { method: 'POST', path, body: { ...credentials, ...fields } }, io)
-  const files = unseal(token, (await post<Invited>('/cluster/invitation')).sealed)
+  const { submit } = inviter.cluster
+  const { signal } = io
+  const files = unseal(token, (await submit.claimInvitation(credentials, { signal })).sealed)
   const addresses = await chooseAddresses(given, listLinks(files.conf))
-  const { node, changes } = await post<Admitted>('/cluster/nodes', { name, addresses })
+  const { node, changes } = await repeatWhileWaiting(
+    () => submit.join({ ...credentials, name, addresses }, { signal }),
+    io,
+  )
 
   // A host that was removed while it was down still has the data of its old node, which the new one cannot use.
   const listed = listValues(`${readIfExists(hostPaths.conf)}`, /nodeid/).map(Number)
@@ -179,16 +181,21 @@ export async function createJoinToken(io: Io): Promise<Outcome> {
   return await invite(client, clusterId)
 }
 
-/** Sends a request until its response is not 202, and says what it waits for. @throws {ServiceError} */
-export async function repeatWhileWaiting<T>(nodes: Nodes, request: Request, io: Io): Promise<T> {
+/** Repeats a command until it is done, and says what it waits for. @throws {ServiceError} */
+export async function repeatWhileWaiting<Done extends object>(
+  submit: () => Promise<Done | { readonly waitingFor: string }>,
+  io: Io,
+): Promise<Done> {
   const say = sayWaiting(io)
   // The audit logs each request, and a job may take hours.
   for (let pauseMs = lookMs; ; pauseMs = Math.min(1.05 * pauseMs, longWaitMs)) {
-    // Once the wait has started, an outage only prolongs it.
-    const retry = pauseMs > lookMs && { untilMs: Number.POSITIVE_INFINITY }
-    const response = await nodes.ask(() => request, { signal: io.signal, ...retry })
-    if (response.status !== 202) return resultOf(response)
-    const { waitingFor } = resultOf<Waiting>(response)
+    const result = await submit().catch((error) => {
+      // Once the wait has started, an outage only prolongs it.
+      if (pauseMs === lookMs || !(error instanceof ServiceError && error.code === 'unavailable')) throw error
+      return { waitingFor: 'a node to respond' }
+    })
+    if (!('waitingFor' in result)) return result
+    const { waitingFor } = result
     if (namesOwnRun(waitingFor))
       throw new CliError(1, plain(`This command would wait for its own job: ${waitingFor}. Add --kill-jobs`))
     say(waitingFor)
@@ -282,10 +289,9 @@ async function invite(client: GroupClient, clusterId: string): Promise<Outcome> 
     throw new CliError(1, plain(`The URL of this node has no valid host name (got ${url})`))
   const [token, expiresAtMs] = [createToken(clusterId, ca), Date.now() + tokenTtlMs]
   await writeInvitation(token, expiresAtMs)
-  const request = { method: 'POST', path: '/cluster/tokens', body: { proof: proveToken(token) } } as const
-  const { id }: Pick<TokenInfo, 'id'> = resultOf(
-    await client.nodes.ask(() => request, { untilMs: performance.now() + responseTimeoutMs }),
-  )
+  // The group may be in a round, because this node has just joined.
+  await using patient = new GroupClient({ urls: [client.nodes.current.url], deadlineMs: responseTimeoutMs })
+  const { id } = await patient.cluster.submit.createToken({ proof: proveToken(token) })
   return {
     node: status.node,
     voters: status.voters.next ?? status.voters.nodeids,

@@ -69,7 +69,7 @@ export async function checkFencing(signal: AbortSignal): Promise<Verdict> {
   // A node checks the token before the body.
   const failure = await probeAny(
     [node],
-    { method: 'POST', path: '/fenced', body: {}, responseTimeoutMs: checkTimeoutMs },
+    { method: 'POST', path: '/commands/admin/reportFenced', body: {}, responseTimeoutMs: checkTimeoutMs },
     400,
   )
   node.close()

@@ -11,7 +11,7 @@ import { DevGroup } from '@quorate/server'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
 import { type Nodes, until } from '../program.test-support.ts'
-import { routes, service } from '../serve.ts'
+import { createService } from '../serve.ts'
 
 interface Context {
   nodes: Nodes
@@ -22,10 +22,10 @@ const test = suite<Context>('jobs with locks')
 
 test.before(async (context) => {
   context.folder = mkdtempSync(join(tmpdir(), 'quorate-job-locks-'))
-  context.nodes = await DevGroup.open(
-    { ...service, routes: (app, node) => routes(app, node, { dev: true, jobConcurrency: 1 }) },
-    { log: null, limits: { deadlineMs: 60_000 } },
-  )
+  context.nodes = await DevGroup.open(createService({ dev: true, jobConcurrency: 1 }), {
+    log: null,
+    limits: { deadlineMs: 60_000 },
+  })
   await until(() => stateOf(context).jobs.nodes.size === 3)
 })
 test.after(async ({ nodes, folder }) => {
@@ -51,7 +51,7 @@ async function ended(context: Context, id: number): Promise<Run> {
 }
 
 const hold = ({ nodes }: Context, lock: string): Promise<HeldLock> =>
-  lockHolder(nodes.node(1).service.part('locks'), 300_000)(lock, 'test', new AbortController().signal)
+  lockHolder(nodes.node(1).replica.part('locks'), 300_000)(lock, 'test', new AbortController().signal)
 
 const untilWaiting = (context: Context, count: number) =>
   until(() => stateOf(context).locks.waiting === count)

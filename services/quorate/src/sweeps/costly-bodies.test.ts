@@ -26,9 +26,8 @@ test.before(async () => {
   })
   exited = once(child, 'exit')
   ;[url] = await once(child, 'message')
-  // The port denies /force before it looks at the body.
   routes = (await readRoutes(url)).filter(
-    ({ schema, isBodyText, template }) => schema.properties?.['body'] && !isBodyText && template !== '/force',
+    ({ schema, isBodyText }) => schema.properties?.['body'] && !isBodyText,
   )
   ok(routes.length > 40)
 })

@@ -21,8 +21,10 @@ let routes: readonly Route[]
 
 test.before(async () => {
   stage = await Stage.open()
-  // Only the operator's socket answers `/force` and creates delegations. The sweep of the shell covers the numbers of force.
-  routes = (await readRoutes(stage.url)).filter(({ template }) => !/^\/(force|delegations)/.test(template))
+  // Only the operator's socket answers `force` and creates delegations. The sweep of the shell covers the numbers of force.
+  routes = (await readRoutes(stage.url)).filter(
+    ({ template }) => !/admin\/(force|delegate|endDelegation)/.test(template),
+  )
 })
 test.after(() => stage.close())
 
@@ -146,7 +148,7 @@ test('a number or duration counts exactly, or is refused', async () => {
   for (const each of cases('number', 'duration', 'any')) {
     const { field, route } = each
     // The schema of each setting checks its numbers: see `sweepSettings`.
-    if (route.template === '/settings/{name}') continue
+    if (/setting$/i.test(route.template)) continue
     const last = field.place.at(-1) as string
     // An empty parameter is what a script sends if its variable is unset.
     const blanks = field.place[0] === 'body' ? [] : ['', ' ']

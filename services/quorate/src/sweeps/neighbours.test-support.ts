@@ -121,7 +121,7 @@ export class Neighbours {
     for (const name of [foreign, ...hidden]) await this.plant(this.rival, name, secret)
     await this.#startRun(1, foreign)
     await this.#startRun(2, hidden[0] as string)
-    await this.ask(this.rival, 'PUT', '/drains/2')
+    await this.call(this.rival, 'commands/admin/drain', { node: 2 })
   }
 
   async #startRun(nodeid: number, name: string): Promise<void> {

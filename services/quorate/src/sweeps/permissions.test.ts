@@ -76,7 +76,8 @@ function complete(route: Route, given: unknown, sender: string): Parts {
     if (isCommand) spec.command = 'true'
     if (!('command' in spec || 'request' in spec)) spec.handler ??= names.own
   }
-  if (body?.token !== undefined) body.token = runToken
+  if (route.template === '/commands/cluster/join') body.name = 'host'
+  if (typeof body?.token === 'number') body.token = runToken
   return parts
 }
 
@@ -91,7 +92,7 @@ const namesRun = ({ schema }: Route): boolean =>
 /** A delegation is only open to its own token, which no role of this sweep has. */
 const isOpenTo = ({ role: needed, prefixes, template }: Route, role: Role): boolean =>
   needed === undefined ||
-  (!template.startsWith('/delegations') &&
+  (!/delegat/i.test(template) &&
     roles.indexOf(role) >= roles.indexOf(needed as Role) &&
     prefixes !== 'unrestricted')
 
@@ -149,10 +150,16 @@ test('each route is public, or states its role and how it treats prefixes', () =
   equal(silent.map(titleOf), [], "Give these routes a rule, as in allow('operator', 'unrestricted')")
   const changing = routes.filter(({ isRead, role = 'reader' }) => !isRead && role === 'reader')
   // A batch changes nothing by itself. Each of its calls needs the role of its own route. A reader's delegation renews
-  // and revokes itself.
+  // and revokes itself. A joining host has its join token in the input.
   equal(
     changing.map(titleOf),
-    ['PUT /delegations/{sha256}', 'DELETE /delegations/{sha256}', 'POST /batch'],
+    [
+      'POST /commands/admin/delegate',
+      'POST /commands/admin/endDelegation',
+      'POST /commands/cluster/claimInvitation',
+      'POST /commands/cluster/join',
+      'POST /batch',
+    ],
     'A route that changes something needs at least the role client',
   )
 })
@@ -161,7 +168,7 @@ test('only public routes answer without a token, or with an expired or revoked o
   const permissions = { role: 'operator', prefixes: null } as const
   const expired = await group.nodes.createToken('late', { ...permissions, expiresAtMs: Date.now() })
   const revoked = await group.nodes.createToken('gone', permissions)
-  await group.ask(group.rival, 'DELETE', '/identities/gone')
+  await group.call(group.rival, 'commands/admin/revoke', { identity: 'gone' })
   await sweep(async (route, fault) => {
     for (const [kind, token] of Object.entries({ missing: '', expired, revoked })) {
       const { status, title } = await ask(route, sampleRequest(route, names.foreign, 'rival'), token)
@@ -177,9 +184,12 @@ test('a fencer may report a fencing and nothing else, and only an operator may d
   await sweep(async (route, fault) => {
     const request = sampleRequest(route, names.own, 'rival')
     const { status, title } = await ask(route, request, fencer)
-    if ((status !== 403) !== (route.role === undefined || route.template === '/fenced'))
+    if ((status !== 403) !== (route.role === undefined || route.template === '/commands/admin/reportFenced'))
       fault(`${title} answers ${status}`)
-    if (route.template === '/fenced' && (await ask(route, request, client)).status !== 403)
+    if (
+      route.template === '/commands/admin/reportFenced' &&
+      (await ask(route, request, client)).status !== 403
+    )
       fault(`${title} admits a client`)
   })
 })
@@ -218,6 +228,8 @@ test('each field refuses a foreign name, in the same words whether it exists or 
       const place = field.place.join('.')
       // The refusals of a batch are in the answers of its calls: see batches.long.test.ts.
       if (field.kind !== 'text' || route.template === '/batch') continue
+      // A public route knows no identity.
+      if (route.role === undefined) continue
       const isSession = place.endsWith('.session')
       const isPlain = plainTexts.has(place) || (route.isRead && plainTexts.has(`read ${field.place[1]}`))
       for (const role of fieldRoles)

@@ -2,7 +2,8 @@
 // older key is left. etcd's clients do the same themselves, so both kinds of contenders exclude each other.
 
 import { Rejection } from '@quorate/core'
-import { type Identity, type RpcCall, RpcError } from '@quorate/server'
+import type { Identity } from '@quorate/server'
+import { type RpcCall, RpcError } from '@quorate/server/internal'
 import type { KeyValue, RangeQuery, RangeResult } from '../machine/reads.ts'
 import { type Key, type KeyRange, keyBytes, oneKey, withPrefix } from '../machine/state.ts'
 import { type Comparison, type Operation, only, type TransactionResult } from '../machine/transactions.ts'

@@ -1,7 +1,8 @@
 // The errors of etcd. Its clients recognize them by their messages and codes, so these are literal.
 
 import { QuorateError, Rejection, type Replica } from '@quorate/core'
-import { RequestError, RpcError, type RpcMetadata } from '@quorate/server'
+import { RequestError } from '@quorate/server'
+import { RpcError, type RpcMetadata } from '@quorate/server/internal'
 import type { RejectionCode } from '../machine/state.ts'
 
 const errors = {

@@ -1,11 +1,13 @@
 // etcd's JSON gateway below /v3: each method of gRPC as a POST. https://etcd.io/docs/v3.5/dev-guide/api_grpc_gateway/
 
 import { Readable } from 'node:stream'
-import { allow, describeRequest, RequestError, type Routes, type RpcCall, RpcError } from '@quorate/server'
+import { RequestError } from '@quorate/server'
+import { allow, type Routes } from '@quorate/server/http'
+import { describeRequest, type RpcCall, RpcError } from '@quorate/server/internal'
 import type { FastifyError, FastifyReply, FastifyRequest } from 'fastify'
 import { z } from 'zod'
 import { requestBytesLimit } from '../machine/config.ts'
-import type { StoreNode } from '../server/key-value-store.ts'
+import type { StoreHost } from '../server/key-value-store.ts'
 import { checkLeader, etcdError, explain } from './errors.ts'
 import { fromJson, parseObjects, toJson } from './json.ts'
 import { countOperationsMax } from './kv.ts'
@@ -36,7 +38,7 @@ const streamObjectsMax = 256
 
 export function gatewayRoutes(
   app: Routes,
-  node: StoreNode,
+  host: StoreHost,
   methods: Iterable<EtcdMethod>,
   rejectUnknown: (path: string) => never,
 ): void {
@@ -52,7 +54,7 @@ export function gatewayRoutes(
       const bodyLimit = Math.ceil((method.requestBytesMax ?? requestBytesLimit) * 1.5)
       const rule = method.isPublic ? allow(null) : allow('reader', 'scoped')
       app.post(path, { schema, bodyLimit, ...rule }, (request, reply) =>
-        respond(node, method, request, reply),
+        respond(host, method, request, reply),
       )
     }
   for (const prefix of prefixes)
@@ -70,7 +72,12 @@ function describe(error: unknown, request: FastifyRequest): RpcError {
   return known ?? new RpcError('internal', 'Internal error. The log of this node has the details')
 }
 
-async function respond(node: StoreNode, method: EtcdMethod, request: FastifyRequest, reply: FastifyReply) {
+async function respond(
+  { node, rpc }: StoreHost,
+  method: EtcdMethod,
+  request: FastifyRequest,
+  reply: FastifyReply,
+) {
   checkLeader(node.replica, request.headers)
   const body = `${request.body ?? ''}`
   const { config } = node.state
@@ -78,7 +85,7 @@ async function respond(node: StoreNode, method: EtcdMethod, request: FastifyRequ
   // Each operation of a transaction is two objects.
   const objectsMax = 'stream' in method ? streamObjectsMax : 1 + 2 * countOperationsMax(config)
   const requests = parseObjects(body, objectsMax).map((json) => fromJson(method.input, json) as never)
-  const call = node.calls.begin(describeRequest(request))
+  const call = rpc.begin(describeRequest(request))
   reply.raw.once('close', call.end)
   if (reply.raw.destroyed) call.end()
   if ('respond' in method) {

@@ -2,7 +2,8 @@
 // `/readyz` and `/metrics` are the node's own routes.
 
 import { QuorateError } from '@quorate/core'
-import { allow, type Routes, RpcError } from '@quorate/server'
+import { allow, type Routes } from '@quorate/server/http'
+import { RpcError } from '@quorate/server/internal'
 import type { StoreNode } from '../server/key-value-store.ts'
 import { hasNoSpace } from '../server/problems.ts'
 import { etcdError } from './errors.ts'

@@ -1,6 +1,6 @@
 // Messages as JSON, by the rules of https://protobuf.dev/programming-guides/json/.
 
-import { RpcError } from '@quorate/server'
+import { RpcError } from '@quorate/server/internal'
 import protobuf, { type Field, type Type } from 'protobufjs'
 import { etcdError } from './errors.ts'
 import { isDefault } from './messages.ts'

@@ -1,6 +1,6 @@
 // The service KV. Each request becomes a transaction of the store.
 
-import { type RpcCall, RpcError } from '@quorate/server'
+import { type RpcCall, RpcError } from '@quorate/server/internal'
 import type { Config } from '../machine/config.ts'
 import type { RangeQuery } from '../machine/reads.ts'
 import { contains, type Key, type KeyRange } from '../machine/state.ts'

@@ -2,7 +2,8 @@
 
 import { createHash } from 'node:crypto'
 import type { ReplicaStatus } from '@quorate/core'
-import { checkRole, checkUnrestricted, type Identity, Quota, RequestError, RpcError } from '@quorate/server'
+import { type Identity, RequestError } from '@quorate/server'
+import { checkRole, checkUnrestricted, Quota, RpcError } from '@quorate/server/internal'
 import { checkRevision } from '../machine/compaction.ts'
 import { type Pausable, scan } from '../machine/reads.ts'
 import { keyBytes, positionAt, type StoreState } from '../machine/state.ts'

@@ -1,6 +1,6 @@
 // The values in etcd's messages, and what all its methods share.
 
-import type { RpcCall } from '@quorate/server'
+import type { RpcCall } from '@quorate/server/internal'
 import protobuf, { type Field, type Type } from 'protobufjs'
 import { keyBytesMax } from '../machine/config.ts'
 import type { Version } from '../machine/reads.ts'

@@ -1,8 +1,9 @@
 // etcd's interfaces on a node: the table of its methods, for gRPC and for the JSON gateway.
 
-import { type Routes, RpcError, type RpcMethod } from '@quorate/server'
+import type { Routes } from '@quorate/server/http'
+import { RpcError, type RpcMethod } from '@quorate/server/internal'
 import protobuf, { type Type } from 'protobufjs'
-import type { KeyValueStore } from '../server/key-value-store.ts'
+import type { KeyValueStore, StoreHost } from '../server/key-value-store.ts'
 import { electionMethods, lockMethods } from './concurrency.ts'
 import { checkLeader, etcdError, explain } from './errors.ts'
 import { gatewayRoutes } from './gateway.ts'
@@ -40,8 +41,8 @@ const overheadBytes = 512 * 1024
 /** Limit for the requests of public methods, and of those that wait. A client can make the node keep a thousand. */
 const shortRequestBytesMax = 16 * 1024
 
-export async function serveEtcd(app: Routes, store: KeyValueStore): Promise<void> {
-  const { node } = store
+export async function serveEtcd(app: Routes, host: StoreHost): Promise<void> {
+  const { node, context: store, rpc } = host
   const requestBytesMax = (): number => node.state.config.requestBytesMax
   const etcd = { store, header: makeHeaders(store) }
   const methods = new Map<string, EtcdMethod>()
@@ -67,7 +68,7 @@ export async function serveEtcd(app: Routes, store: KeyValueStore): Promise<void
       })
     }
   }
-  node.calls.served = {
+  rpc.served = {
     find(path, metadata) {
       checkLeader(node.replica, metadata)
       return methods.get(path) ?? rejectUnknown(path)
@@ -76,7 +77,7 @@ export async function serveEtcd(app: Routes, store: KeyValueStore): Promise<void
     explain,
   }
   healthRoutes(app, node)
-  await app.register(async (gateway: Routes) => gatewayRoutes(gateway, node, methods.values(), rejectUnknown))
+  await app.register(async (gateway: Routes) => gatewayRoutes(gateway, host, methods.values(), rejectUnknown))
 }
 
 /** Tags and lengths of one operation in a transaction, with room to spare. */

@@ -1,7 +1,8 @@
 // The service Watch. One stream carries many watches. The stream makes a response only when its client can take one, so
 // a slow client holds its watches back instead of filling the node's memory.
 
-import { Quota, RequestError, type RpcCall, type RpcError, rpcCodes } from '@quorate/server'
+import { RequestError } from '@quorate/server'
+import { Quota, type RpcCall, type RpcError, rpcCodes } from '@quorate/server/internal'
 import { sizeOfChange } from '../machine/changes.ts'
 import { KeyScope } from '../server/key-scope.ts'
 import type { KeyEvent, Watch } from '../server/watches.ts'

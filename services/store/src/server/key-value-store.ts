@@ -2,7 +2,9 @@
 // responses.
 
 import { type Commands, QuorateError } from '@quorate/core'
-import { checkRole, type Identity, RequestError, type ServiceNode } from '@quorate/server'
+import { type Identity, RequestError, type ServiceNode } from '@quorate/server'
+import type { RouteHost } from '@quorate/server/http'
+import { checkRole } from '@quorate/server/internal'
 import { countAttached } from '../machine/changes.ts'
 import { keyBytesMax } from '../machine/config.ts'
 import { findLease, type GrantInput, type LeaseOutcome, listAttached } from '../machine/leases.ts'
@@ -23,6 +25,9 @@ import { Watches } from './watches.ts'
 
 /** A node as the store sees it. */
 export type StoreNode = ServiceNode<typeof store>
+
+/** The store on a node, as its hand-written routes see it. */
+export type StoreHost = RouteHost<typeof store, KeyValueStore>
 
 export interface TransactOptions {
   /** True: a transaction without changes reads this node's own state, which may be out of date. */

@@ -1,7 +1,8 @@
 // The operations of the store. For curl, single keys also have hand-written routes: see routes.ts.
 
 import type { ImportedKey, ImportedLease, KeyContent } from '@quorate/client'
-import { operationsOf, pageFields, pageOf, RequestError, strict } from '@quorate/server'
+import { operationsOf, pageFields, pageOf, RequestError } from '@quorate/server'
+import { strict } from '@quorate/server/internal'
 import { z } from 'zod'
 import { checkRevision } from '../machine/compaction.ts'
 import { requestBytesLimit } from '../machine/config.ts'
@@ -78,16 +79,7 @@ function checkOwner({ identities }: StoreNode, owner: string): void {
 
 const names = ({ key }: { readonly key: string }) => ({ keys: key })
 
-export const operations = {
-  get: define.query({
-    summary: 'Returns a key; `null` if it does not exist',
-    role: 'reader',
-    names,
-    input: strict({ key }),
-    result: keyValue.nullable(),
-    run: ({ key }, call) => call.read((state) => findEntry(call.node.replica, state, key)),
-  }),
-
+export const commands = {
   put: define.command({
     summary: 'Sets the value of a key. With ttlMs, the key expires',
     role: 'client',
@@ -186,6 +178,17 @@ export const operations = {
       return { compacted: revision }
     },
   }),
+}
+
+export const queries = {
+  get: define.query({
+    summary: 'Returns a key; `null` if it does not exist',
+    role: 'reader',
+    names,
+    input: strict({ key }),
+    result: keyValue.nullable(),
+    run: ({ key }, call) => call.read((state) => findEntry(call.node.replica, state, key)),
+  }),
 
   list: define.query({
     summary: 'Lists the keys that start with a prefix, sorted by their bytes',
@@ -226,7 +229,9 @@ export const operations = {
     result: pageOf(keyRevision),
     run: (input, call) => call.page(input, (state) => listHistory(state, encodeKey(input.key), input.cursor)),
   }),
+}
 
+export const watches = {
   changes: define.watch({
     summary: 'Reports the current keys with a prefix, and then their changes. No transaction is split',
     role: 'reader',

@@ -84,7 +84,7 @@ test('a page ends at its limit, or when it is large', async ({ visitor }) => {
 test('HEAD and GET send the same Content-Length, or both send none', async ({ group, visitor }) => {
   await visitor.ask(1, 'PUT /keys/small', { value: '.' })
   await visitor.ask(1, 'PUT /keys/large', { value: '.'.repeat(1_500_000) })
-  for (const path of ['/keys/small', '/keys/large', '/status/events']) {
+  for (const path of ['/keys/small', '/keys/large', '/watches/admin/status']) {
     const [head, get] = await Promise.all(
       ['HEAD', 'GET'].map(async (method) => {
         const { headers, body } = await fetch(`${group.url(1)}${path}`, { method })
@@ -119,16 +119,16 @@ test('HEAD is answered like GET, without the body', async ({ group, visitor }) =
   await visitor.ask(1, 'PUT /keys/a', { value: 'x' })
   for (const [path, status] of [
     ['/healthz', 200],
-    ['/status', 200],
+    ['/queries/admin/status', 200],
     ['/keys/a', 200],
     ['/keys/b', 404],
-    ['/status/events', 200],
+    ['/watches/admin/status', 200],
   ] as const) {
     const response = await fetch(`${group.url(1)}${path}`, { method: 'HEAD' })
     equal([response.status, await response.text()], [status, ''], path)
   }
-  const refused = await fetch(`${group.url(1)}/status/events`, { method: 'POST' })
-  equal([refused.status, refused.headers.get('allow')], [405, 'GET, HEAD'])
+  const refused = await fetch(`${group.url(1)}/watches/admin/status`, { method: 'PUT' })
+  equal([refused.status, refused.headers.get('allow')], [405, 'POST, GET, HEAD'])
 })
 
 test('requests from foreign web pages are refused, but /healthz accepts any host name', async ({
@@ -285,16 +285,8 @@ test('a node without a majority returns its last state only on request', async (
 })
 
 test('a reader can only read keys, a client can also change them, and the log names the client', async () => {
-  const logged: unknown[] = []
-  const machine: typeof store = {
-    ...store,
-    parseInput(command, input) {
-      logged.push([command, (input as { caller: { name: string } }).caller.name])
-      return input
-    },
-  }
   const options = { ...patient, insecure: false }
-  const group = await DevGroup.open({ ...storeService, machine }, options)
+  const group = await DevGroup.open(storeService, options)
   for (const role of ['reader', 'client'] as const)
     await group.createToken(`the-${role}`, { role, token: role })
   const statusOf = async (method: string, token: string): Promise<number> => {
@@ -307,6 +299,7 @@ test('a reader can only read keys, a client can also change them, and the log na
     ['DELETE', 403, 200],
   ] as const)
     equal([await statusOf(method, 'reader'), await statusOf(method, 'client')], [reader, client], method)
+const logged = [...group.node(1).replica.history.entries()].reverse().flatMap(({ records }) => records).filter(({ kind, name }) => kind === 'command' && !name.startsWith('$')).map(({ name, input }) => [name, (input as { caller: { name: string } }).caller.name])
   equal(logged, [
     ['put', 'the-client'],
     ['delete', 'the-client'],
@@ -330,3 +323,4 @@ test('a request changes nothing if its client disconnects before sending all of 
 })
 
 test.run()
+

@@ -1,23 +1,16 @@
 // The routes `/keys/KEY`. Unlike the operations, they let curl send a value as it is, and use HTTP's conditions.
 
-import {
-  allow,
-  conditionOf,
-  failures,
-  idempotencyHeaders,
-  RequestError,
-  type Routes,
-  stale,
-  strict,
-  tagOf,
-} from '@quorate/server'
+import { RequestError } from '@quorate/server'
+import { allow, failures, idempotencyHeaders, type Routes } from '@quorate/server/http'
+import { conditionOf, stale, strict, tagOf } from '@quorate/server/internal'
 import type { FastifyRequest } from 'fastify'
 import { z } from 'zod'
 import { requestBytesLimit } from '../machine/config.ts'
 import type { DeleteInput } from '../machine/single-keys.ts'
 import { encodeKey } from '../machine/state.ts'
 import { callerOf } from './key-scope.ts'
-import { checkValue, type StoreNode } from './key-value-store.ts'
+import type { StoreHost } from './key-value-store.ts'
+import { checkValue } from './key-value-store.ts'
 import { findEntry } from './pages.ts'
 import {
   expiresAtMs,
@@ -58,7 +51,7 @@ const readTarget = ({
 })
 
 /** @param app must have no other routes, because this replaces its parsers */
-export function addKeyRoutes(app: Routes, node: StoreNode): void {
+export function addKeyRoutes(app: Routes, { node, run }: StoreHost): void {
   // A value has any content type, because `curl -d` announces a form.
   app.removeAllContentTypeParsers()
   app.addContentTypeParser('*', { parseAs: 'buffer' }, (_, body, done) => done(null, body))
@@ -103,7 +96,7 @@ export function addKeyRoutes(app: Routes, node: StoreNode): void {
       checkValue(node, body)
       const ttlMs = query.keepLease ? 'keep' : (query.ttlMs ?? null)
       const put = { ...readTarget(request), value: body, ttlMs } as const
-      const { revision, created } = await node.submitFor(request).put(put)
+      const { revision, created } = await run(reply, ({ submit }) => submit.put(put))
       reply.code(created ? 201 : 200).header('etag', tagOf(revision))
       return { key, revision }
     },
@@ -124,7 +117,9 @@ export function addKeyRoutes(app: Routes, node: StoreNode): void {
     async (request, reply) => {
       const { params, query } = request
       const key = params['*']
-      const result = await node.submitFor(request).renew({ ...readTarget(request), ttlMs: query.ttlMs })
+      const result = await run(reply, ({ submit }) =>
+        submit.renew({ ...readTarget(request), ttlMs: query.ttlMs }),
+      )
       return reply.header('etag', tagOf(result.revision)).send({ key, ...result })
     },
   )
@@ -140,8 +135,11 @@ export function addKeyRoutes(app: Routes, node: StoreNode): void {
       },
       ...allow('client', { keys: '*' }),
     },
-    async (request) => {
-      return { key: request.params['*'], ...(await node.submitFor(request).delete(readTarget(request))) }
+    async (request, reply) => {
+      return {
+        key: request.params['*'],
+        ...(await run(reply, ({ submit }) => submit.delete(readTarget(request)))),
+      }
     },
   )
 }

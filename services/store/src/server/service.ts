@@ -1,12 +1,13 @@
 // The configuration store: its machine, and what clients may do with it.
 
-import { defineService, handleRejections, type Routes } from '@quorate/server'
+import { defineService } from '@quorate/server'
+import type { Routes } from '@quorate/server/http'
 import { serveEtcd } from '../etcd/service.ts'
 import { config } from '../machine/config.ts'
 import { store } from '../machine/machine.ts'
 import type { RejectionCode } from '../machine/state.ts'
 import { KeyValueStore } from './key-value-store.ts'
-import { operations } from './operations.ts'
+import { commands, queries, watches } from './operations.ts'
 import { monitorStore } from './problems.ts'
 import { addKeyRoutes } from './routes.ts'
 
@@ -23,21 +24,18 @@ const statuses: Readonly<Record<RejectionCode, number>> = {
   full: 507,
 }
 
-/** Runs the store with `serve`, or within a combined machine with `storeService.routes`. */
+/** Runs the store with `serve`, or as the part `store` of `combineServices`. */
 export const storeService = defineService({
   machine: store,
   namespace: 'store',
   prefixKinds: ['keys'],
-  operations,
+  commands,
+  queries,
+  watches,
   statuses,
-  async setup(app, node) {
+  setup(node) {
     const keyValueStore = new KeyValueStore(node)
-    app.addHook('onClose', async () => keyValueStore.watches.close())
-    await app.register(async (plain: Routes) => {
-      handleRejections(plain, statuses)
-      addKeyRoutes(plain, node)
-    })
-    await serveEtcd(app, keyValueStore)
+    node.defer(() => keyValueStore.watches.close())
     monitorStore(node)
     node.shareConfig({
       schema: config,
@@ -45,5 +43,9 @@ export const storeService = defineService({
       submit: (changes) => node.submit.configure(changes),
     })
     return keyValueStore
+  },
+  async routes(app, host) {
+    await app.register(async (plain: Routes) => addKeyRoutes(plain, host))
+    await serveEtcd(app, host)
   },
 })

@@ -71,13 +71,13 @@ export class TableIndexes {
     }
   }
 
-  /** Iterates over the keys of the table in the order of an index. The table must not change meanwhile. */
-  *keys(index: string, { from, below, reverse }: IndexBounds): IterableIterator<string> {
+  /** Iterates over the items of an index in their order. The table must not change meanwhile. */
+  *items(index: string, { from, below, reverse }: IndexBounds): IterableIterator<IndexItem> {
     const { tree } = this.#all.find(({ name }) => name === index) as TableIndex
     const items = reverse ? tree.entriesReversed(below, undefined, true) : tree.entries(from)
     for (const [item] of items) {
       if (reverse ? isBelow(item, from) : below !== undefined && !isBelow(item, below)) return
-      yield item.key
+      yield item
     }
   }
 
@@ -98,18 +98,18 @@ const bytesOfItem = (by: IndexKey, key: string): number => 16 + estimateBytes(by
 const none: readonly IndexKey[] = []
 
 export function emptyIndexes(functions: IndexFunctions): TableIndexes {
-  const tree = (): Tree => new BTree(undefined, compare)
+  const tree = (): Tree => new BTree(undefined, compareItems)
   return new TableIndexes(Object.entries(functions).map(([name, keyOf]) => ({ name, keyOf, tree: tree() })))
 }
 
-function compare(a: IndexItem, b: IndexItem): number {
+export function compareItems(a: IndexItem, b: IndexItem): number {
   if (a.by === b.by) return a.key < b.key ? -1 : a.key > b.key ? 1 : 0
   const [typeA, typeB] = [typeof a.by, typeof b.by]
   return (typeA === typeB ? a.by < b.by : typeA < typeB) ? -1 : 1
 }
 
 const isBelow = (item: IndexItem, end: IndexItem | undefined): boolean =>
-  end !== undefined && compare(item, end) < 0
+  end !== undefined && compareItems(item, end) < 0
 
 function isEqual(a: readonly IndexKey[], b: readonly IndexKey[]): boolean {
   return a.length === b.length && a.every((key, at) => key === b[at])

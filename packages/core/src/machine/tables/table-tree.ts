@@ -14,6 +14,7 @@ import {
   emptyIndexes,
   type IndexBounds,
   type IndexFunctions,
+  type IndexItem,
   type IndexMove,
   type TableIndexes,
 } from './table-indexes.ts'
@@ -208,7 +209,11 @@ export class TableTree {
 
   /** Iterates over entries in the order of an index. The tree must not change meanwhile. */
   *indexedPairs(index: string, bounds: IndexBounds): IterableIterator<Pair> {
-    for (const key of this.#indexes?.keys(index, bounds) ?? []) yield [key, this.get(key)]
+    for (const { key } of this.indexItems(index, bounds)) yield [key, this.get(key)]
+  }
+
+  indexItems(index: string, bounds: IndexBounds): Iterable<IndexItem> {
+    return this.#indexes?.items(index, bounds) ?? []
   }
 
   /** Returns the differences from an earlier version, in the order of keys. Skips nodes that both versions share. */

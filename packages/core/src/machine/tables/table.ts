@@ -12,6 +12,7 @@ import { describedAs } from '../data/encode.ts'
 import { lendMutables } from '../determinism/mutable-values.ts'
 import { createImmer } from '../drafts.ts'
 import { mayMakeTable } from '../journal.ts'
+import { type Scan, scanProperty } from './table-cursors.ts'
 import {
   type IndexBounds,
   type IndexFunctions,
@@ -222,7 +223,7 @@ export class Table<Value, Keys extends TableIndexKeys<Keys> = Record<never, neve
     checkOptions(range)
     const { from, below, reverse, limit } = range
     checkBounds(range)
-    return this.#pairs(this.#tree.snapshot().pairs({ from, below, reverse }), limit)
+    return this.#scan({ tree: this.#tree.snapshot(), limit, index: null, bounds: { from, below, reverse } })
   }
 
   /**
@@ -241,8 +242,8 @@ export class Table<Value, Keys extends TableIndexKeys<Keys> = Record<never, neve
     checkOptions(part, partNames)
     // A call of `range` with `{ ...part, … }` would take several times as long.
     const { reverse, limit } = part
-    const below = endOfPrefix(prefix)
-    return this.#pairs(this.#tree.snapshot().pairs({ from: prefix, below, reverse }), limit)
+    const bounds = { from: prefix, below: endOfPrefix(prefix), reverse }
+    return this.#scan({ tree: this.#tree.snapshot(), limit, index: null, bounds })
   }
 
   [Symbol.iterator](): TableEntries<Value> {
@@ -305,7 +306,7 @@ export class Table<Value, Keys extends TableIndexKeys<Keys> = Record<never, neve
     const { from, below } = isRange
       ? { from: lowestItem('from', selected.from), below: lowestItem('below', selected.below) }
       : boundsAt(selected)
-    return this.#pairs(this.#tree.snapshot().indexedPairs(index, { from, below, reverse }), limit)
+    return this.#scan({ tree: this.#tree.snapshot(), limit, index, bounds: { from, below, reverse } })
   }
 
   /**
@@ -332,6 +333,14 @@ export class Table<Value, Keys extends TableIndexKeys<Keys> = Record<never, neve
   /** Returns all entries in order. `new Table(entries)` restores the table without its indexes. */
   toJSON(): [key: string, value: Immutable<Value>][] {
     return [...this]
+  }
+
+  #scan(scan: Scan): TableEntries<Value> {
+    const { tree, limit, index, bounds } = scan
+    const pairs = index === null ? tree.pairs(bounds) : tree.indexedPairs(index, bounds)
+    const entries: TableEntries<Value> & { [scanProperty]?: Scan } = this.#pairs(pairs, limit)
+    entries[scanProperty] = scan
+    return entries
   }
 
   *#pairs(pairs: Iterable<Pair>, limit = Number.POSITIVE_INFINITY): TableEntries<Value> {

@@ -1,13 +1,12 @@
 // Remote procedure calls, as a service defines them. grpc.ts serves them over HTTP/2. A service can also offer the same
-// methods in its own routes, with `Calls.begin`.
+// methods in its own routes, with `RpcCalls.begin`.
 
 import type { Identity } from '@quorate/client'
 import { QuorateError } from '@quorate/core'
-import { checkUnrestricted } from '../../access/prefixes.ts'
-import { checkRole } from '../../access/rules.ts'
+import { checkRule } from '../../access/rules.ts'
 import { type Audit, type AuditedRequest, pick } from '../../dispatch/audit.ts'
+import { RequestError } from '../../errors.ts'
 import { type HttpLimits, Quota } from '../../overload/limits.ts'
-import { RequestError } from '../http/failures.ts'
 
 /** The status codes of gRPC: https://grpc.io/docs/guides/status-codes/ */
 export const rpcCodes = {
@@ -113,7 +112,7 @@ export interface OpenCall extends RpcCall {
 }
 
 /** The calls of a node that wait. */
-export class Calls {
+export class RpcCalls {
   /** `null` unless the service speaks gRPC. */
   served: RpcInterface | null = null
   /** The audit of the node, which its HTTP routes use, too. */
@@ -179,8 +178,7 @@ export class Calls {
   ): Promise<Result> {
     let finish = (status: number): void => this.audit.reject(request, status)
     try {
-      checkRole(request.identity, 'operator')
-      checkUnrestricted(request.identity, 'This call')
+      checkRule(request.identity, { role: 'operator', prefixes: 'unrestricted' })
       finish = this.audit.start(request, { body: pick(body, Object.keys(body)) })
       const result = await action()
       finish(200)

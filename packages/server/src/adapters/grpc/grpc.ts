@@ -7,23 +7,23 @@ import type { ServerHttp2Stream } from 'node:http2'
 import { constants, createServer, type IncomingHttpHeaders, type ServerHttp2Session } from 'node:http2'
 import type { Socket } from 'node:net'
 import { TransientMap } from '@quorate/client/base'
-import type { FastifyBaseLogger } from 'fastify'
-import { type Admission, anybody, readToken } from '../../access/admission.ts'
-import { checkRole } from '../../access/rules.ts'
+import { type Admission, anonymous, readToken } from '../../access/admission.ts'
+import { checkRule } from '../../access/rules.ts'
 import type { Backlog } from '../../overload/backlog.ts'
 import type { Backpressure } from '../../overload/backpressure.ts'
 import type { FairScheduler, Stage } from '../../overload/fair-scheduler.ts'
+import type { Log } from '../../overload/log-limits.ts'
 import { PacedSocket } from '../../overload/paced-socket.ts'
-import { type Calls, type OpenCall, RpcError, type RpcInterface, type RpcMethod } from './calls.ts'
+import { type OpenCall, type RpcCalls, RpcError, type RpcInterface, type RpcMethod } from './calls.ts'
 import { Exchange } from './exchange.ts'
 
 export interface GrpcOptions {
-  readonly calls: Calls
+  readonly calls: RpcCalls
   readonly admission: Admission
   readonly scheduler: FairScheduler
   readonly backlog: Backlog
   readonly backpressure: Backpressure
-  readonly log: FastifyBaseLogger
+  readonly log: Log
   /** How long a call or a connection without an identity may make no progress, in milliseconds. */
   readonly unreadMs: number
   /** @throws the reason why this connection may not be used */
@@ -194,18 +194,18 @@ export class GrpcServer {
     const request = { from: address, method: 'gRPC', url: path }
     if (method.isPublic) {
       connection.rejections -= 1
-      return [method, calls.begin({ ...request, identity: { ...anybody, role: 'reader', prefixes: {} } })]
+      return [method, calls.begin({ ...request, identity: anonymous })]
     }
     // python-etcd3 sends its token twice, and Node.js joins both with a comma and a space.
     const token = readToken(`${headers['token'] ?? headers.authorization ?? ''}`.split(', ')[0])
     const { identity, watch } = await admission.admit(socket, token, true)
-    checkRole(identity, 'reader')
+    checkRule(identity, { role: 'reader', prefixes: 'scoped' })
     const call = calls.begin({ ...request, identity }, () => exchange.exempt())
     const cutOff = (error: Error): void => {
       exchange.fail(served.explain(error, headers) ?? new RpcError('unauthenticated', error.message))
       call.end()
     }
-    exchange.onEnd(watch(cutOff))
+    if (watch !== undefined) exchange.onEnd(watch(cutOff))
     connection.rejections = 0
     if (identity.isProven) connection.paced.client = `identity ${identity.name}`
     if (!connection.isKnown && !session.destroyed) session.settings({ maxConcurrentStreams: callsMax.known })

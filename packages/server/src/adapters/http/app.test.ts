@@ -6,6 +6,7 @@ import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
+import { countPolls } from '../../../../../test/support/count-polls.ts'
 import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { type CounterGroup, openCounters, patientLimits } from '../../counter.test-support.ts'
 
@@ -21,46 +22,20 @@ test.before(async (context) => {
 })
 test.after(({ group }) => group.close())
 
-const routes = [
-  '/broken',
-  '/changes',
-  '/drains/{nodeid}',
-  '/healthz',
-  '/identity',
-  '/log',
-  '/log/changes',
-  '/log/events',
-  '/log/{index}/state',
-  '/machine',
-  '/machine/effects',
-  '/machine/rows',
-  '/machine/timers',
-  '/machine/value',
-  '/metrics',
-  '/openapi.json',
-  '/readyz',
-  '/settings',
-  '/settings/{name}',
-  '/status',
-  '/status/events',
-  '/status/history',
-  '/status/replica',
-  '/time',
-  '/timeline',
-  '/timeline/events',
-  '/value',
-]
-
-test('the OpenAPI document describes every route', async ({ group }) => {
+test('only routes with a given format are hand-written, and only some of these are public', async ({
+  group,
+}) => {
   const { paths } = (await group.node(1).app.inject('/openapi.json')).json()
-  // These routes need a proven identity, or have no GET.
-  const others = /^\/(batch|delegations|fenced|force|voters|backup|identities|page-tokens|tls)/
-  const read: typeof paths = Object.fromEntries(Object.entries(paths).filter(([path]) => !others.test(path)))
-  is(paths['/force'].post.summary.length > 0, true)
-  equal(Object.keys(read).sort(), routes)
-  for (const [path, { get }] of Object.entries<{ get: { security?: object[] } }>(read)) {
-    is(get.security?.length === 0, /healthz|readyz|metrics|openapi/.test(path), path)
-  }
+  const open = ['/healthz', '/metrics', '/openapi.json', '/readyz', '/tls/ca']
+  const all = Object.keys(paths).sort()
+  equal(
+    all.filter((path) => !/^\/(commands|queries|watches)/.test(path)),
+    ['/backup', '/batch', '/broken', ...open, '/value'],
+  )
+  equal(
+    all.filter((path) => JSON.stringify(paths[path]).includes('"security":[]')),
+    open,
+  )
 })
 
 test('the OpenAPI document is made only once', async ({ group }) => {
@@ -75,9 +50,9 @@ test('the OpenAPI document is made only once', async ({ group }) => {
 
 test('every GET route answers HEAD without a body', async ({ group }) => {
   const { app } = group.node(1)
-  // The counter has no table.
-  for (const route of routes.slice(1).filter((each) => each !== '/machine/rows')) {
-    const url = route.replace('{name}', 'most').replace(/\{\w+\}/, '1')
+  for (const [url, { get }] of Object.entries(app.swagger().paths ?? {})) {
+    // These fail here, or need a proven identity.
+    if (!get || /broken|tls|backup|identities/.test(url)) continue
     const { statusCode, payload } = await app.inject({ method: 'HEAD', url })
     equal([statusCode, payload], [200, ''], url)
   }
@@ -114,8 +89,8 @@ test('a body that is invalid or too large is refused', async ({ group }) => {
 test('an unknown parameter is refused, and the answer lists the known ones', async ({ group }) => {
   const { app } = group.node(1)
   const unknown = await app.inject('/value?stal=1')
-  match(unknown.json().error.message, /unknown parameter stal; known parameters: stale, holdMs$/)
-  match((await app.inject('/changes?x=1')).json().error.message, /unknown parameter x$/)
+  match(unknown.json().error.message, /unknown parameter stal; known parameters: stale$/)
+  match((await app.inject('/watches/changes?x=1')).json().error.message, /unknown parameter x$/)
   is((await app.inject('/healthz?x=1')).statusCode, 200)
 })
 
@@ -168,20 +143,20 @@ test('an unexpected error is reported without its details', async ({ group }) =>
 })
 
 test('each client has a limit for delayed answers and one for streams', async ({ group }) => {
-  const { app, service } = group.node(1)
-  const waiting = [1, 2].map(() => app.inject('/value?holdMs=50000'))
-  while (service.polls.count < 2) await sleep(2)
-  const refused = await app.inject('/value?holdMs=50000')
+  const { app } = group.node(1)
+  const waiting = [1, 2].map(() => app.inject('/queries/counted?holdMs=50000'))
+  while ((await countPolls(group.node(1))) < 2) await sleep(2)
+  const refused = await app.inject('/queries/counted?holdMs=50000')
   equal([refused.statusCode, refused.json().error.code], [429, 'too-many-polls'])
   is((await app.inject('/value')).statusCode, 200)
   await group.node(2).app.inject({ method: 'POST', url: '/value', payload: { by: 1 } })
   for (const { statusCode } of await Promise.all(waiting)) is(statusCode, 200)
-  is(service.polls.count, 0)
+  is(await countPolls(group.node(1)), 0)
 
-  const url = `${group.url(1)}/changes`
+  const url = `${group.url(1)}/watches/changes`
   const streams = [await fetch(url), await fetch(url)]
   equal(
-    [(await fetch(url)).status, (await app.inject('/changes')).json().error.code],
+    [(await fetch(url)).status, (await app.inject('/watches/changes')).json().error.code],
     [429, 'too-many-streams'],
   )
   for (const { body } of streams) await body?.cancel()
@@ -192,9 +167,9 @@ test('each client has a limit for delayed answers and one for streams', async ({
 })
 
 test('streams that wait behind another answer are released when their connection ends', async ({ group }) => {
-  const url = new URL(`${group.url(3)}/changes`)
+  const url = new URL(`${group.url(3)}/watches/changes`)
   const socket = connect(Number(url.port), url.hostname)
-  socket.write('GET /changes HTTP/1.1\r\nhost: localhost\r\n\r\n'.repeat(2))
+  socket.write('GET /watches/changes HTTP/1.1\r\nhost: localhost\r\n\r\n'.repeat(2))
   await once(socket, 'data')
   socket.destroy()
   let statuses = ''
@@ -221,7 +196,9 @@ test('while the ring stalls, reads succeed, but /healthz and /time wait', async 
   const { app } = group.node(2)
   group.network.reform([1, 2, 3], { aborted: true })
   const statuses: number[] = []
-  const probes = ['/healthz', '/time'].map(async (url) => statuses.push((await app.inject(url)).statusCode))
+  const probes = ['/healthz', '/queries/admin/time'].map(async (url) =>
+    statuses.push((await app.inject(url)).statusCode),
+  )
   for (let count = 0; count < 3; count++) is((await app.inject('/value')).statusCode, 200)
   equal(statuses, [])
   group.network.reform([1, 2, 3])

@@ -1,75 +1,56 @@
-// The HTTP application of a node: the routes of its service, the routes that every service has, and the hooks for both.
+// The HTTP application of a node: its port, the routes of its services, and the hooks for them.
 
 import { maxHeaderSize } from 'node:http'
 import type { Socket } from 'node:net'
 import { setTimeout as sleep, setImmediate as turn } from 'node:timers/promises'
 import cors from '@fastify/cors'
-import swagger from '@fastify/swagger'
-import type { Machine } from '@quorate/core'
 import Fastify, {
   type ConnectionError,
-  type FastifyBaseLogger,
   type FastifyInstance,
   type FastifyReply,
   LogController,
-  type RouteOptions,
 } from 'fastify'
-import { jsonSchemaTransform, serializerCompiler, type ZodTypeProvider } from 'fastify-type-provider-zod'
-import { Admission, authenticate } from '../../access/admission.ts'
-import { enforcePrefixes } from '../../access/prefixes.ts'
-import { allow, describeRule } from '../../access/rules.ts'
-import { backupRoute } from '../../admin/backup.ts'
-import { logRoutes } from '../../admin/log/operations.ts'
-import { machineRoutes } from '../../admin/machine/operations.ts'
-import { drainRoutes } from '../../admin/members/drains.ts'
-import { fencingRoute } from '../../admin/members/fencing.ts'
-import { forceRoute } from '../../admin/members/force.ts'
-import { checkOtherNodes } from '../../admin/members/other-nodes.ts'
-import { votersRoute } from '../../admin/members/voters.ts'
-import { monitoringRoutes } from '../../admin/monitoring/health-and-metrics.ts'
-import { measure, measureRequests } from '../../admin/monitoring/metrics.ts'
-import { settingRoutes } from '../../admin/settings/operations.ts'
-import type { GroupStatus } from '../../admin/status/group-status.ts'
-import { statusRoutes } from '../../admin/status/operations.ts'
-import type { Timeline } from '../../admin/status/timeline.ts'
-import { certificateRoute, checkEncrypted, tlsRoutes } from '../../admin/tls/operations.ts'
-import { delegationRoutes } from '../../admin/tokens/delegations.ts'
-import { identityRoutes } from '../../admin/tokens/operations.ts'
-import { auditRoutes } from '../../dispatch/audit.ts'
+import { serializerCompiler, type ZodTypeProvider } from 'fastify-type-provider-zod'
+import type { Admission } from '../../access/admission.ts'
+import type { Dispatcher, DispatcherOptions } from '../../dispatch/dispatcher.ts'
+import { RequestError } from '../../errors.ts'
 import { Backlog } from '../../overload/backlog.ts'
 import { Backpressure } from '../../overload/backpressure.ts'
-import type { FairScheduler } from '../../overload/fair-scheduler.ts'
 import { bodyBytesMax } from '../../overload/limits.ts'
-import { limitErrors } from '../../overload/log-limits.ts'
+import type { Log } from '../../overload/log-limits.ts'
 import type { ServiceNode } from '../../service/service-node.ts'
+import type { RpcCalls } from '../grpc/calls.ts'
 import { GrpcServer } from '../grpc/grpc.ts'
 import { Endpoint, type EndpointOptions } from '../tls/endpoint.ts'
+import { allow, auditRoutes, authenticate, checkEncrypted, enforcePrefixes } from './access.ts'
 import { batchRoute } from './batch.ts'
 import { boundClients } from './bound-clients.ts'
-import { endLines, handleFailures, handleUnparsable, jsonLine, RequestError } from './failures.ts'
+import { endLines, handleFailures, handleUnparsable, jsonLine } from './failures.ts'
 import { isOwnPage, type OwnNames } from './foreign-page.ts'
-import { timeRoute } from './idempotency.ts'
+import { addHandWrittenRoutes } from './hand-written.ts'
+import { measureRequests } from './metrics.ts'
+import { describeRoutes } from './openapi.ts'
+import { addOperationRoutes } from './operations.ts'
 import { pageRoutes } from './page.ts'
 import { Port } from './port.ts'
-import { namesParameter, readRequests } from './read-requests.ts'
+import { readRequests } from './read-requests.ts'
 import type { Routes } from './schemas.ts'
 
-/**
- * Adds the routes of a service. This is a fastify plugin, which receives the node as its options. Its hooks, error
- * handlers and parsers apply only to its own routes.
- */
-export type ServiceRoutes<M extends Machine> = (app: Routes, node: ServiceNode<M>) => void | Promise<void>
-
-export interface AppOptions<M extends Machine> extends AccessOptions {
-  readonly machine: M
-  readonly routes: ServiceRoutes<M>
-  readonly status: GroupStatus
-  readonly timeline: Timeline
-  readonly scheduler: FairScheduler
-  readonly prefixKinds?: readonly string[] | undefined
+export interface AppOptions extends AccessOptions, Omit<DispatcherOptions, 'replica'> {
+  readonly admission: Admission
+  readonly rpc: RpcCalls
+  /** The URLs of this node, which the application sets, and of all nodes. */
+  readonly status: { url: string | null; readonly urls: readonly string[] }
   /** Title of the OpenAPI document. */
   readonly title: string
-  readonly log: FastifyBaseLogger | null
+  readonly log: Log | null
+}
+
+export interface HttpAdapter {
+  readonly app: FastifyInstance
+  readonly endpoint: Endpoint
+  /** Adds the routes of all services. */
+  serve(dispatcher: Dispatcher): Promise<void>
 }
 
 /** Settings that say who may use the HTTP interface of a node, and how. */
@@ -89,24 +70,11 @@ export interface AccessOptions extends EndpointOptions {
 /**
  * Opens the application of a node. It does not listen yet. When it closes, it first responds to all requests that wait.
  */
-export async function openApp<M extends Machine>(
-  node: ServiceNode<M>,
-  options: AppOptions<M>,
-): Promise<{ readonly app: FastifyInstance; readonly endpoint: Endpoint }> {
-  const {
-    routes,
-    status,
-    timeline,
-    scheduler,
-    title,
-    log,
-    prefixKinds = [],
-    insecure = false,
-    allowedHosts = [],
-    unreadMs = 60_000,
-  } = options
+export async function openApp(node: ServiceNode, options: AppOptions): Promise<HttpAdapter> {
+  const { admission, audit, failures, rpc, scheduler, status, title, log } = options
+  const { insecure = false, allowedHosts = [], unreadMs = 60_000 } = options
   const app = serverOf(node.nodeid, log).withTypeProvider<ZodTypeProvider>()
-  const requestLog = limitErrors(app.log)
+  const requestLog = failures.log
   app.setChildLoggerFactory(() => requestLog)
   const port = new Port(app.server, {
     arrived: () => scheduler.noteConnection(),
@@ -127,18 +95,16 @@ export async function openApp<M extends Machine>(
     reply.header('quorate-node', node.nodeid)
     done()
   })
-  handleFailures(app, () => node.replica.status.primary, options.showsBugs ?? false)
+  handleFailures(app, failures)
   app.addHook('onRequest', ({ raw }, _, done) => {
     checkEncrypted(raw.socket, endpoint)
     done()
   })
   const names = { hosts: allowedHosts, urls: () => status.urls.concat(options.pageUrl ?? []) }
   await allowOwnPages(app, names)
-  const admission = new Admission(node, insecure)
-  app.addHook('onClose', async () => admission.close())
   authenticate(app, admission, names)
   enforcePrefixes(app)
-  auditRoutes(app, node.calls.audit)
+  auditRoutes(app, audit)
   markStale(app)
   readRequests(app)
   endLines(app)
@@ -146,7 +112,7 @@ export async function openApp<M extends Machine>(
   const backpressure = new Backpressure(backlog)
   const checkConnection = (socket: Socket): void => checkEncrypted(socket, endpoint)
   const grpc = new GrpcServer({
-    calls: node.calls,
+    calls: rpc,
     admission,
     scheduler,
     backlog,
@@ -157,38 +123,25 @@ export async function openApp<M extends Machine>(
   })
   app.server.on('http2', (socket: Socket) => grpc.serve(socket))
   app.addHook('preClose', async () => grpc.close(node.limits.deadlineMs))
-  closeConnectionsAtEnd(app, node, port)
+  closeConnectionsAtEnd(app, node, port, options)
   boundClients(app, scheduler, backlog, backpressure, node.metrics, unreadMs)
-  measure(node, () => status.show({ prefixes: null }).problems)
   const observe = measureRequests(app, node.metrics)
   await describeRoutes(app, title)
   const rejectMethods = rejectOtherMethods(app)
-  monitoringRoutes(app, node)
-  identityRoutes(app, node, prefixKinds)
-  delegationRoutes(app, node, endpoint, prefixKinds)
-  forceRoute(app, node.replica, () => checkOtherNodes(node, endpoint))
-  backupRoute(app, node)
-  statusRoutes(app, node, status, timeline)
-  batchRoute(app, { scheduler, audit: node.calls.audit, observe })
-  timeRoute(app, node)
-  drainRoutes(app, node)
-  votersRoute(app, node)
-  settingRoutes(app, node)
-  fencingRoute(app, node)
-  logRoutes(app, node)
-  machineRoutes(app, node, options.machine)
-  tlsRoutes(app, node, endpoint)
-  certificateRoute(app, node, prefixKinds)
-  pageRoutes(app)
-  await app.register(routes, node)
-  rejectMethods()
-  // The last hook runs first: the service closes only after its last connection.
-  app.addHook('onClose', () => port.close())
-  await app.ready()
-  return { app, endpoint }
+  const serve = async (dispatcher: Dispatcher): Promise<void> => {
+    await app.register(async (own: Routes) => addOperationRoutes(own, dispatcher))
+    batchRoute(app, dispatcher, { scheduler, failures, observe })
+    pageRoutes(app)
+    await addHandWrittenRoutes(app, dispatcher, rpc)
+    rejectMethods()
+    // The last hook runs first: the routes close only after their last connection.
+    app.addHook('onClose', () => port.close())
+    await app.ready()
+  }
+  return { app, endpoint, serve }
 }
 
-function serverOf(nodeid: number, log: FastifyBaseLogger | null): FastifyInstance {
+function serverOf(nodeid: number, log: Log | null): FastifyInstance {
   return Fastify({
     bodyLimit: bodyBytesMax,
     // By default, a node on a busy host would fail to start if its routes needed more than ten seconds.
@@ -265,7 +218,12 @@ const lingerMs = 100
  * When the application closes, completes its open requests for up to `deadlineMs`, and closes each connection once it
  * is idle. Node.js alone would wait for clients that keep their connection open, or that do not read.
  */
-function closeConnectionsAtEnd(app: FastifyInstance, node: ServiceNode, port: Port): void {
+function closeConnectionsAtEnd(
+  app: FastifyInstance,
+  node: ServiceNode,
+  port: Port,
+  { polls, streams, rpc }: AppOptions,
+): void {
   const { server } = app
   let [isEnding, hasLingered] = [false, false]
   /** Connections without any request. Node.js does not count them as idle. */
@@ -282,9 +240,9 @@ function closeConnectionsAtEnd(app: FastifyInstance, node: ServiceNode, port: Po
   }
   app.addHook('preClose', async () => {
     isEnding = true
-    node.polls.end()
-    node.streams.end()
-    node.calls.end()
+    polls.end()
+    streams.end()
+    rpc.end()
     // The timer runs even if the server has closed, because connections of the operator's socket can still be open.
     setTimeout(() => server.closeAllConnections(), node.limits.deadlineMs).unref()
     await Promise.race([port.close(), sleep(lingerMs)])
@@ -303,34 +261,3 @@ function closeConnectionsAtEnd(app: FastifyInstance, node: ServiceNode, port: Po
     done()
   })
 }
-
-/** Registers the OpenAPI document, which is generated from the schemas of the routes. Call it before adding routes. */
-async function describeRoutes(app: FastifyInstance, title: string): Promise<void> {
-  await app.register(swagger, {
-    openapi: {
-      openapi: '3.1.0',
-      info: { title, version: '1.0.0' },
-      security: [{ bearer: [] }],
-      components: { securitySchemes: { bearer: { type: 'http', scheme: 'bearer' } } },
-    },
-    transform: (document) => {
-      const { schema: own, url } = jsonSchemaTransform(document)
-      const schema = {
-        operationId: operationIdOf(document.route),
-        ...own,
-        ...describeRule(document.route.config),
-      }
-      if (isPublic(document.route) || schema.params === undefined) return { schema, url }
-      const { properties, ...query } = schema.querystring as { readonly properties?: object }
-      const querystring = { ...query, properties: { name: namesParameter, ...properties } }
-      return { schema: { ...schema, querystring }, url }
-    },
-  })
-}
-
-const isPublic = ({ config }: RouteOptions): boolean => config?.role === null
-
-/** Returns a name such as `putDrainsNodeid` for `PUT /drains/:nodeid`. Generated clients name their methods after it. */
-const operationIdOf = ({ method, url }: RouteOptions): string =>
-  `${method}`.toLowerCase() +
-  url.replace('*', 'name').replace(/[^a-z\d]+([a-z\d]?)/gi, (_, first) => first.toUpperCase())

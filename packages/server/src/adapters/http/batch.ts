@@ -5,29 +5,17 @@
 // alone. So a batch never has to imitate the router or its errors.
 
 import { batchLimits, type CallResponse } from '@quorate/client/base'
-import type { FastifyReply, FastifyRequest, RouteOptions } from 'fastify'
+import type { FastifyReply, FastifyRequest } from 'fastify'
 import { z } from 'zod'
-import { checkUnrestricted } from '../../access/prefixes.ts'
-import { checkRole } from '../../access/rules.ts'
-import { isForeignUser } from '../../access/users.ts'
-import type { ObserveRequest } from '../../admin/monitoring/metrics.ts'
-import { type Audit, auditRoute, type RouteAudit } from '../../dispatch/audit.ts'
-import type { FairScheduler } from '../../overload/fair-scheduler.ts'
-import { bodyBytesMax } from '../../overload/limits.ts'
+import type { Dispatcher, DispatcherOptions } from '../../dispatch/dispatcher.ts'
+import type { Failures } from '../../dispatch/failures.ts'
+import { formatFailure } from '../../dispatch/failures.ts'
+import { strict } from '../../service/schemas.ts'
 import { findClient } from './bound-clients.ts'
-import { describeFailure } from './failures.ts'
-import { type CallRequest, createJsonParsers } from './read-requests.ts'
-import { failures, type Routes, strict } from './schemas.ts'
-
-/** Checks a call, and returns the function that runs it. That function returns the JSON of the response. */
-export type PrepareCall = (request: CallRequest) => (reply: FastifyReply) => Promise<string | Buffer>
-
-declare module 'fastify' {
-  interface FastifyContextConfig {
-    /** Admits the route to batches, which bypass its hooks, schemas and handler. */
-    prepareCall?: PrepareCall | undefined
-  }
-}
+import type { ObserveRequest } from './metrics.ts'
+import { createJsonParsers } from './read-requests.ts'
+import { HttpPeer, readCall } from './requests.ts'
+import { failures, type Routes } from './schemas.ts'
 
 /** Calls of all batches that a node keeps at a time. With the limit for responses, this bounds their memory. */
 export const openCallsMax = 2_048
@@ -58,27 +46,12 @@ const responseSchema = z.union([
   z.literal('response-too-long').describe('The call was run. For its response, send it again alone'),
 ])
 
-interface BatchOptions {
-  readonly scheduler: FairScheduler
-  readonly audit: Audit
+interface BatchOptions extends Pick<DispatcherOptions, 'scheduler' | 'failures'> {
   readonly observe: ObserveRequest
 }
 
-/** A route that may be called in a batch. */
-interface Target {
-  readonly prepare: PrepareCall
-  readonly audit: RouteAudit | null
-  readonly route: RouteOptions
-}
-
-/** Call this before adding the routes that batches may call. */
-export function batchRoute(app: Routes, { scheduler, audit, observe }: BatchOptions): void {
-  const targets = new Map<string, Target>()
-  app.addHook('onRoute', (route) => {
-    const prepare = route.config?.prepareCall
-    if (prepare)
-      targets.set(`${route.method} ${route.url}`, { prepare, audit: auditRoute(audit, route), route })
-  })
+export function batchRoute(app: Routes, dispatcher: Dispatcher, options: BatchOptions): void {
+  const { scheduler, observe } = options
   const parsers = createJsonParsers(app)
 
   /** Returns `null` unless the body is absent, or is valid JSON within the limit. */
@@ -94,23 +67,27 @@ export function batchRoute(app: Routes, { scheduler, audit, observe }: BatchOpti
   }
 
   async function dispatch(reply: FastifyReply, given: z.output<typeof call>): Promise<CallResponse> {
-    const { method, path: url, headers = {} } = given
-    const { identity, ip, raw, log, server } = reply.request
-    const target = targets.get(`${method} ${url}`)
+    const { method, path, headers = {} } = given
+    const peer = new HttpPeer(reply)
+    const target = dispatcher.targets.get(path)
     // The connection is closed if the client has gone, or if its credential was revoked.
-    if (target === undefined || raw.socket.destroyed) return 'not-run'
-    const { config = {}, bodyLimit = bodyBytesMax } = target.route
-    // The target's service may know the token, too. It decides when the call comes alone.
-    if (isForeignUser(identity, config)) return 'not-run'
-    const parsed = parseBody(reply.request, given, bodyLimit)
+    if (target === undefined || method !== 'POST' || reply.request.raw.socket.destroyed) return 'not-run'
+    const { kind, survivesCredential } = target.newest
+    // The target's service may know a user's token, too. It decides when the call comes alone.
+    if (kind === 'watches' || survivesCredential || dispatcher.isForeignUser(target, peer.identity))
+      return 'not-run'
+    const parsed = parseBody(reply.request, given, target.inputBytesMax)
     if (parsed === null) return 'not-run'
-    const { body } = parsed
-    const routeOptions = { config, bodyLimit }
-    const request = { identity, ip, raw, log, server, routeOptions, method, url, query: {}, headers, body }
-    const [status, json] = await run(target, request, reply)
-    target.audit?.finish(request, status)
-    observe(method, url, status, reply.elapsedTime)
-    return json.length > responseLengthMax ? 'response-too-long' : [status, `${json}`]
+    const respond = (status: number, json: string | Buffer): CallResponse => {
+      observe(method, path, status, reply.elapsedTime)
+      return json.length > responseLengthMax ? 'response-too-long' : [status, `${json}`]
+    }
+    try {
+      const run = dispatcher.prepare(target, readCall(peer, { headers, query: {}, body: parsed.body }))
+      return respond(200, (await run()) as string | Buffer)
+    } catch (error) {
+      return respond(...encodeFailure(options.failures, error))
+    }
   }
 
   let openCalls = 0
@@ -124,7 +101,7 @@ export function batchRoute(app: Routes, { scheduler, audit, observe }: BatchOpti
       },
       // A character has at most three bytes.
       bodyLimit: 4 * batchLimits.lengthMax,
-      config: { role: 'reader', prefixes: 'scoped', users: 'any' },
+      config: { role: 'reader', prefixes: 'scoped', findUserSources: () => dispatcher.findUserSources() },
     },
     async (request, reply) => {
       const { calls } = request.body
@@ -141,29 +118,12 @@ export function batchRoute(app: Routes, { scheduler, audit, observe }: BatchOpti
   )
 }
 
-async function run(
-  { prepare, audit }: Target,
-  request: CallRequest,
-  reply: FastifyReply,
-): Promise<[status: number, json: string | Buffer]> {
-  const { role, prefixes } = request.routeOptions.config
+function encodeFailure(failures: Failures, error: unknown): [status: number, json: string] {
+  const failure = failures.describe(error)
   try {
-    checkRole(request.identity, role ?? 'operator')
-    if (prefixes === 'unrestricted') checkUnrestricted(request.identity, 'This request')
-    const respond = prepare(request)
-    audit?.start(request)
-    return [200, await respond(reply)]
-  } catch (error) {
-    return encodeFailure(error, request)
-  }
-}
-
-function encodeFailure(error: unknown, request: CallRequest): [status: number, json: string] {
-  const { status, body } = describeFailure(error, request)
-  try {
-    return [status, JSON.stringify(body)]
+    return [failure.status, JSON.stringify(formatFailure(failure))]
   } catch (bug) {
     // An error whose details are not JSON must not fail the other calls.
-    return encodeFailure(bug, request)
+    return encodeFailure(failures, bug)
   }
 }

@@ -8,13 +8,14 @@ import { setTimeout as sleep, setImmediate as turn } from 'node:timers/promises'
 import { MemoryNetwork } from '@quorate/core'
 import { suite } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
-import { allow } from '../../access/rules.ts'
 import { counter, patientLimits } from '../../counter.test-support.ts'
+import type { RouteHost, Routes } from '../../http.ts'
 import { type OpenNode, openNode } from '../../node/node.ts'
 import { backlogBytesMax } from '../../overload/backlog.ts'
 import { turnMs } from '../../overload/fair-scheduler.ts'
 import { partLength } from '../../overload/parts.ts'
-import type { ServiceRoutes } from './app.ts'
+import { defineService } from '../../service/define-service.ts'
+import { allow } from './access.ts'
 
 const test = suite('bounds for clients')
 let node: OpenNode<typeof counter>
@@ -30,7 +31,7 @@ const longBytes = backlogBytesMax / 4
 /** The first part would end within a character. */
 const longText = `a${'😀'.repeat(partLength)}`
 
-const routes: ServiceRoutes<typeof counter> = (app, node) => {
+const routes = (app: Routes, { node }: RouteHost<typeof counter>): void => {
   app.all('/echo', allow(null), async ({ body = '', url }) => {
     const others = running++
     await turn()
@@ -51,7 +52,7 @@ const routes: ServiceRoutes<typeof counter> = (app, node) => {
 test.before(async () => {
   const transport = new MemoryNetwork({ nodes: [1] }).node(1)
   const options = { group: 'g', transport, voters: [1], insecure: true, log: null, limits: patientLimits }
-  node = await openNode({ machine: counter, routes }, options)
+  node = await openNode(defineService({ machine: counter, routes }), options)
   port = Number(new URL(await node.listen(0)).port)
 })
 test.after(async () => {

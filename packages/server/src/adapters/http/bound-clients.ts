@@ -9,12 +9,12 @@ import { Readable } from 'node:stream'
 import type { Identity } from '@quorate/client'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import type { Registry } from 'prom-client'
-import { addGauges } from '../../admin/monitoring/metrics.ts'
 import type { Backlog } from '../../overload/backlog.ts'
 import type { Backpressure } from '../../overload/backpressure.ts'
 import { Connection } from '../../overload/connection.ts'
 import { type FairScheduler, nobody, type Requester, type Stage } from '../../overload/fair-scheduler.ts'
 import { measureBytes, Parts, partLength } from '../../overload/parts.ts'
+import { addGauges } from '../../service/metrics.ts'
 
 declare module 'fastify' {
   interface FastifyReply {
@@ -83,7 +83,7 @@ export function boundClients(
   const runUnlessLeft = (request: FastifyRequest, stage: Stage, step: () => void): void =>
     scheduler.run(findClient(request), stage, () => {
       const isRead = request.method === 'GET' || request.method === 'HEAD'
-      if (!(isRead && request.raw.socket.destroyed)) step()
+      if (!(request.raw.socket.destroyed && (isRead || request.routeOptions.config.isSafe))) step()
     })
 
   // The body already counts for the identity. Otherwise, it could displace other clients that have the same address.

@@ -3,7 +3,7 @@
 import type { IncomingHttpHeaders } from 'node:http'
 import type { Condition } from '@quorate/client'
 import { z } from 'zod'
-import { RequestError } from './failures.ts'
+import { RequestError } from '../../errors.ts'
 
 /** A condition in the input of an operation. */
 export const condition: z.ZodType<Condition, Condition> = z

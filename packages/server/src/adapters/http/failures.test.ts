@@ -4,11 +4,12 @@ import { QuorateError, Rejection } from '@quorate/core'
 import Fastify from 'fastify'
 import { test } from 'uvu'
 import { equal } from 'uvu/assert'
+import { Failures } from '../../dispatch/failures.ts'
 import { handleFailures } from './failures.ts'
 
 async function responseTo(error: Error): Promise<readonly [status: number, body: unknown]> {
   const app = Fastify()
-  handleFailures(app, () => true)
+  handleFailures(app, new Failures(app.log, () => true))
   app.get('/', () => {
     throw error
   })

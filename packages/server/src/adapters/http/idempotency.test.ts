@@ -43,7 +43,7 @@ test("a repeated request gets the first outcome at any node, and only that of it
 
 test('a deadline is a cluster time, and needs a key', async ({ group }) => {
   const headers = { authorization: 'Bearer ann' }
-  const { nowMs } = (await group.node(2).app.inject({ url: '/time', headers })).json()
+  const { nowMs } = (await group.node(2).app.inject({ url: '/queries/admin/time', headers })).json().result
   const until = (deadline: unknown) =>
     add(group, 1, 0, { 'idempotency-key': 'c', 'quorate-deadline': deadline })
   equal(await until(nowMs - 100_000), [410, 'command-expired', 'unknown'])
@@ -75,7 +75,7 @@ test('askOnce repeats a command whose answers are lost, and it is applied once',
   let lost = 0
   const nodes = meddledWith(group, (attempt) => async (node, request) => {
     const response = await attempt(node, request)
-    return request.method === 'POST' && lost++ < 2 ? new NoResponse('lost', true) : response
+    return request.path === '/value' && lost++ < 2 ? new NoResponse('lost', true) : response
   })
   equal(resultOf(await askOnce(nodes, addOne)), { value: before + 1 })
   equal([lost, await readValue(group)], [3, before + 1])
@@ -86,8 +86,8 @@ test('askOnce reads the cluster time again if its deadline has passed', async ({
   const before = await readValue(group)
   let readings = 0
   const nodes = meddledWith(group, (attempt) => async (node, request) => {
-    const isWrong = request.path === '/time' && readings++ === 0
-    return isWrong ? { node, status: 200, body: { nowMs: 1 } } : attempt(node, request)
+    const isWrong = request.path === '/queries/admin/time' && readings++ === 0
+    return isWrong ? { node, status: 200, body: { result: { nowMs: 1 } } } : attempt(node, request)
   })
   equal(resultOf(await askOnce(nodes, addOne)), { value: before + 1 })
   equal(resultOf(await askOnce(nodes, addOne)), { value: before + 2 })
@@ -99,7 +99,7 @@ test('after a lost answer, only a refusal of the group counts as unapplied', asy
   const outcomeOf = async (by: number, token: string): Promise<unknown> => {
     let copies = 0
     const nodes = meddledWith(group, (attempt) => async (node, request) => {
-      if (request.method === 'GET') return attempt(node, request)
+      if (request.path !== '/value') return attempt(node, request)
       if (copies++ === 0) return new NoResponse('lost', true)
       return attempt(node, { ...request, headers: { ...request.headers, authorization: `Bearer ${token}` } })
     })

@@ -12,10 +12,10 @@ import { MemoryNetwork } from '@quorate/core'
 import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { hashToken } from '../../access/tokens.ts'
-import { openOperatorSocket } from '../../admin/members/force.ts'
-import { type CounterGroup, counter, counterRoutes, openCounters } from '../../counter.test-support.ts'
+import { type CounterGroup, counterService, openCounters } from '../../counter.test-support.ts'
 import { openNode } from '../../node/node.ts'
 import { Tls } from '../tls/files.ts'
+import { openOperatorSocket } from './operator-socket.ts'
 
 interface Context {
   path: string
@@ -56,46 +56,41 @@ const ask = ({ client }: Context, method: NodeRequest['method'], path: string, b
 test('only the owner of the socket can use it, and needs no token to be an operator', async (context) => {
   is(statSync(context.path).mode & 0o777, 0o600)
   const identity = { name: 'operator', role: 'operator', prefixes: null, isProven: true }
-  equal(resultOf(await ask(context, 'GET', '/identity')), identity)
+  equal(resultOf(await ask(context, 'GET', '/queries/admin/identity')), { result: identity })
   equal(resultOf(await ask(context, 'POST', '/value', { by: 5 })), { value: 5 })
   const stop = new AbortController()
-  for await (const { data } of follow(context.client, '/changes', stop.signal)) {
+  for await (const { data } of follow(context.client, '/watches/changes', stop.signal)) {
     equal(data, { value: 5 })
     break
   }
 })
 
 test('a delegation has only the permissions that root has given it, and only its holder can renew or revoke it', async (context) => {
-  const { group, client } = context
-  const path = `/delegations/${hashToken('delegated')}`
-  const statusOf = async (
-    token: string,
-    method: 'GET' | 'PUT' | 'DELETE',
-    url: string,
-    payload?: object,
-  ): Promise<number> => {
+  const { group } = context
+  const sha256 = hashToken('delegated')
+  const [delegate, end] = ['/commands/admin/delegate', '/commands/admin/endDelegation']
+  const statusOf = async (token: string, url: string, payload?: object): Promise<number> => {
     const headers = { authorization: `Bearer ${token}` }
-    return (await group.node(2).app.inject({ method, url, headers, ...(payload && { payload }) })).statusCode
+    return (await group.node(2).app.inject({ method: 'POST', url, headers, ...(payload && { payload }) }))
+      .statusCode
   }
-  is(await statusOf('secret', 'PUT', path, { role: 'operator' }), 403)
-  await client.ask(() => ({ method: 'PUT', path, body: { role: 'reader' } }))
-  is(await statusOf('delegated', 'PUT', path, { role: 'operator' }), 200)
-  equal(
-    [await statusOf('delegated', 'GET', '/status'), await statusOf('delegated', 'GET', '/identities')],
-    [200, 403],
-  )
-  is(await statusOf('delegated', 'PUT', `/delegations/${hashToken('other')}`, { role: 'reader' }), 403)
-  is(await statusOf('secret', 'DELETE', path), 403)
-  is(await statusOf('delegated', 'DELETE', path), 204)
-  is(await statusOf('delegated', 'PUT', path, {}), 401)
-  is((await client.ask(() => ({ method: 'PUT', path, body: {} }))).status, 404)
+  is(await statusOf('secret', delegate, { sha256, role: 'operator' }), 403)
+  await ask(context, 'POST', delegate, { sha256, role: 'reader' })
+  is(await statusOf('delegated', delegate, { sha256, role: 'operator' }), 200)
+  is(await statusOf('delegated', '/queries/admin/status'), 200)
+  is(await statusOf('delegated', '/queries/admin/identities'), 403)
+  is(await statusOf('delegated', delegate, { sha256: hashToken('other'), role: 'reader' }), 403)
+  is(await statusOf('secret', end, { sha256 }), 403)
+  is(await statusOf('delegated', end, { sha256 }), 200)
+  is(await statusOf('delegated', delegate, { sha256 }), 401)
+  is((await ask(context, 'POST', delegate, { sha256 })).status, 404)
 })
 
-test('only the socket answers POST /force', async ({ group }) => {
+test('only the socket serves force', async ({ group }) => {
   const headers = { authorization: 'Bearer secret' }
   const { app } = group.node(1)
   is((await app.inject({ url: '/value', headers })).statusCode, 200)
-  const response = await app.inject({ method: 'POST', url: '/force', headers, payload: {} })
+  const response = await app.inject({ method: 'POST', url: '/commands/admin/force', headers, payload: {} })
   equal([response.statusCode, response.json().error.code], [403, 'forbidden'])
 })
 
@@ -120,14 +115,14 @@ test('a process cannot take over a socket to which it may not connect', async (c
   is((await ask(context, 'GET', '/value')).status, 200)
 })
 
-test('POST /force refuses an invalid body, and the error says what to change', async (context) => {
+test('force refuses an invalid body, and the error says what to change', async (context) => {
   for (const [body, message] of [
     [undefined, /expected object/],
     [{ lost: [3] }, /unknown parameter lost; known parameters: missing/],
     [{ missing: 3 }, /missing/],
     [{ missing: [0] }, /missing/],
   ] as const) {
-    const { code, message: found } = errorOf(await ask(context, 'POST', '/force', body))
+    const { code, message: found } = errorOf(await ask(context, 'POST', '/commands/admin/force', body))
     is(code, 'bad-request')
     match(found, message)
   }
@@ -137,10 +132,10 @@ test('a forced node continues with its state after its majority is lost for good
   const { group } = context
   await Promise.all([group.crash(2), group.crash(3)])
   while (group.node(1).replica.status.obstacle?.reason !== 'no-quorum') await new Promise(setImmediate)
-  const refused = await ask(context, 'POST', '/force', {})
+  const refused = await ask(context, 'POST', '/commands/admin/force', {})
   is(refused.status, 409)
   const { order } = errorOf(refused).details
-  is((await ask(context, 'POST', '/force', order as object)).status, 200)
+  is((await ask(context, 'POST', '/commands/admin/force', order as object)).status, 200)
   equal(resultOf(await ask(context, 'GET', '/value')), { value: 5 })
 })
 
@@ -148,7 +143,7 @@ test('a closing node ends incomplete requests at the socket, so that its process
   const path = join(folder, 'alone')
   const transport = new MemoryNetwork({ nodes: [1] }).node(1)
   const options = { group: 'alone', transport, voters: [1], limits: { deadlineMs: 50 }, log: null }
-  const { app, listen, close } = await openNode({ machine: counter, routes: counterRoutes }, options)
+  const { app, listen, close } = await openNode(counterService, options)
   await listen(0)
   const socket = await openOperatorSocket(app, path)
   const arrived = once(app.server, 'request')

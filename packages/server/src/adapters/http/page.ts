@@ -2,8 +2,8 @@
 
 import { loadPageFiles } from '@quorate/page'
 import type { FastifyReply } from 'fastify'
-import { allow } from '../../access/rules.ts'
-import { RequestError } from './failures.ts'
+import { RequestError } from '../../errors.ts'
+import { allow } from './access.ts'
 import type { Routes } from './schemas.ts'
 
 /** The page uses only its own files. It may send requests to any node, because the node that served it may fail. */

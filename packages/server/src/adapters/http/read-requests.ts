@@ -2,18 +2,11 @@
 // rejected.
 
 import { type Codec, parseJson, placeholder, plainJson, typedJson } from '@quorate/client/base'
-import type { FastifyContextConfig, FastifyInstance, FastifyRequest, FastifySchemaCompiler } from 'fastify'
+import type { FastifyInstance, FastifyRequest, FastifySchemaCompiler } from 'fastify'
 import type { z } from 'zod'
+import { RequestError } from '../../errors.ts'
 import { hasTooManyValues, jsonValuesMax } from '../../overload/json-values.ts'
-import { RequestError } from './failures.ts'
-import { strict } from './schemas.ts'
-
-/** A request, or a call of a batch. A call shares the identity, the connection and the log with its batch. */
-export interface CallRequest
-  extends Pick<FastifyRequest, 'identity' | 'ip' | 'raw' | 'log' | 'server'>,
-    Pick<FastifyRequest, 'method' | 'url' | 'query' | 'headers' | 'body'> {
-  readonly routeOptions: { readonly config: FastifyContextConfig; readonly bodyLimit: number }
-}
+import { strict } from '../../service/schemas.ts'
 
 /** Call this before adding routes. */
 export function readRequests(app: FastifyInstance): void {

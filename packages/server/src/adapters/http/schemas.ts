@@ -10,6 +10,7 @@ import type {
 import type { ZodTypeProvider } from 'fastify-type-provider-zod'
 import { z } from 'zod'
 import { holdMsMax } from '../../overload/limits.ts'
+import { strict } from '../../service/schemas.ts'
 
 /** The fastify application. It derives the types of requests and responses from their zod schemas. */
 export type Routes = FastifyInstance<
@@ -19,17 +20,6 @@ export type Routes = FastifyInstance<
   FastifyBaseLogger,
   ZodTypeProvider
 >
-
-/** An object that rejects unknown parameters. Otherwise a misspelt one would silently do nothing. */
-export const strict = <Shape extends z.core.$ZodLooseShape>(
-  shape: Shape,
-): z.ZodObject<Shape, z.core.$strict> => z.strictObject(shape, { error: unknownKeys })
-
-function unknownKeys(issue: z.core.$ZodRawIssue): string | undefined {
-  if (issue.code !== 'unrecognized_keys') return undefined
-  const known = Object.keys((issue.inst as z.ZodObject).shape)
-  return `unknown parameter ${issue.keys.join(', ')}${known.length === 0 ? '' : `; known parameters: ${known.join(', ')}`}`
-}
 
 /** The query of a read that may be served from this node's own state: see `ServiceNode.readMaybeStale`. */
 export const stale = strict({
@@ -54,9 +44,3 @@ const failure = z.object({ error: z.looseObject({ code: z.string(), message: z.s
 
 /** The errors of a route. Each route adds them to its `response`. */
 export const failures = { default: failure } as const
-
-/** The response of a route that returns server-sent events: see `EventStreams.send`. */
-export const events = { content: { 'text/event-stream': { schema: z.any() } } } as const
-
-/** A response without a body. */
-export const nothing = z.undefined().describe('Done')

@@ -3,7 +3,7 @@
 
 import { hostname } from 'node:os'
 import type { Replica } from '@quorate/core'
-import type { FastifyBaseLogger } from 'fastify'
+import type { Log } from '../../overload/log-limits.ts'
 import { isWildcard, urlOf } from '../http/listen.ts'
 import type { Port } from '../http/port.ts'
 import { findCa, loadCertificates } from './ca.ts'
@@ -33,7 +33,7 @@ interface Settings extends EndpointOptions {
   readonly allowedHosts: readonly string[]
   /** Whether the node admits clients without a token. It then never opens its port to the network automatically. */
   readonly insecure: boolean
-  readonly log: FastifyBaseLogger
+  readonly log: Log
   /** Receives the URL for clients on other hosts whenever it may have changed. */
   advertised(url: string | null): void
 }

@@ -103,7 +103,9 @@ test('after SIGHUP with a key of another type, a node serves its old certificate
       ca: read(ca),
       responseTimeoutMs: 60_000,
     })
-    const response = await nodes.ask(() => ({ method: 'GET', path: '/status' })).finally(() => nodes.close())
+    const response = await nodes
+      .ask(() => ({ method: 'GET', path: '/queries/admin/status' }))
+      .finally(() => nodes.close())
     return JSON.stringify(resultOf(response)).includes('certificate-rejected')
   }
   try {

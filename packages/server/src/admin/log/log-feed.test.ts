@@ -41,26 +41,31 @@ function stage() {
 /**
  * Returns the indexes of an event's records, the number of missed entries, and whether the history has started over.
  */
-function read(event: string | null): unknown {
-  const text = `${event}`
-  if (text === '') return null
-  const { records, missed, restarted } = JSON.parse(text.split('data: ')[1] ?? '')
-  return [[...new Set(records.map(({ index }: HistoryEntry) => index))], missed, restarted]
+function read([update]: ReturnType<ReturnType<typeof follow>['next']>): unknown {
+  if (update === undefined) return null
+  const { records, missed, restarted } = update
+  return [[...new Set(records.map(({ index }) => index))], missed, restarted]
+}
+
+function follow(feed: LogFeed, wake: () => void) {
+  const ends: (() => void)[] = []
+  const next = feed.follow({ wake, defer: (end) => ends.push(end) })
+  return { next: () => next() ?? [], close: () => ends.map((end) => end()) }
 }
 
 test('each reader receives the newest batch, and learns how many entries it has missed', () => {
   const { feed, apply, isFollowing } = stage()
   let woken = 0
-  const fast = feed.follow(() => {
+  const fast = follow(feed, () => {
     woken += 1
   })
   equal(read(fast.next()), [[], 0, false])
-  is(fast.next(), '')
+  equal(fast.next(), [])
   apply([entry(1, 1), entry(2, 1)])
-  const slow = feed.follow(() => {})
+  const slow = follow(feed, () => {})
   equal(read(slow.next()), [[], 0, false])
   equal(read(fast.next()), [[2, 1], 0, false])
-  is(fast.next(), '')
+  equal(fast.next(), [])
   apply([entry(3, 1)])
   equal(read(fast.next()), [[3], 0, false])
   apply([entry(8, 1)], { missed: 4 })
@@ -80,7 +85,7 @@ test('each reader receives the newest batch, and learns how many entries it has 
 
 test('readers receive only the newest entries of a long batch, each with all its records', () => {
   const { feed, apply } = stage()
-  const reader = feed.follow(() => {})
+  const reader = follow(feed, () => {})
   apply([entry(1, 40), entry(2, 40), entry(3, 40)])
   equal(read(reader.next()), [[3, 2], 1, false])
 })

@@ -1,19 +1,27 @@
-// The newest entries of the log, for all readers of /log/events. Each entry is converted only once for all of them.
+// The newest entries of the log, for all its watches. Each entry is converted only once for all of them.
 
 import { setTimeout as sleep } from 'node:timers/promises'
+import { isDeepStrictEqual } from 'node:util'
 import type { LogRecord } from '@quorate/client'
 import type { History, HistoryBatch } from '@quorate/core'
-import type { EventFeed } from '../../dispatch/event-streams.ts'
+import type { z } from 'zod'
+import type { WatchCall } from '../../service/call.ts'
+import type { Feed } from '../../service/operation.ts'
 import { recordsOf } from './records.ts'
+import type { logUpdate } from './schemas.ts'
 
 /** Pause between two batches. */
 const pauseMs = 250
 
 /**
- * An event starts with the newest entries of a batch. Once it has this many records, the older entries of the batch are
+ * An update starts with the newest entries of a batch. Once it has this many records, the older entries of the batch are
  * left out.
  */
 const recordsMax = 50
+
+type Update = z.input<typeof logUpdate>
+
+const noNews: Update = { isFirst: false, missed: 0, restarted: false, records: [] }
 
 export class LogFeed {
   readonly #history: () => History<unknown>
@@ -21,45 +29,45 @@ export class LogFeed {
   #stop: (() => void) | null = null
   /** Number of entries so far, including missed ones. */
   #count = 0
-  /** Number of entries before those in `#records`. */
+  /** Number of entries before those in `#update`. */
   #start = 0
   /** How often the history has started over. */
   #restarts = 0
-  /** Records of the last event as JSON. */
-  #records = '[]'
+  /** The last update. The watches that have had the one before it share it. */
+  #update: Update = noNews
 
   /** @param history returns the history of the replica */
   constructor(history: () => History<unknown>) {
     this.#history = history
   }
 
-  /**
-   * Returns the events of one stream: the entries applied from now on. The first event comes immediately, even without
-   * records.
-   */
-  follow(wake: () => void): EventFeed {
+  /** Returns the feed of one watch: the entries applied from now on. The first update comes immediately. */
+  follow(call: Pick<WatchCall, 'wake' | 'defer'>): Feed<Update> {
     let isFirst = true
     let seen = this.#count
     let restarts = this.#restarts
-    this.#subscribers.add(wake)
+    this.#subscribers.add(call.wake)
     this.#stop ??= this.#history().follow((batch) => this.#take(batch))
-    return {
-      next: () => {
-        const hasNews = seen < this.#count
-        if (!hasNews && !isFirst) return ''
-        const missed = hasNews ? this.#start - seen : 0
-        const restarted = restarts < this.#restarts
-        isFirst = false
-        seen = this.#count
-        restarts = this.#restarts
-        return `event: records\ndata: {"missed":${missed},"restarted":${restarted},"records":${hasNews ? this.#records : '[]'}}\n\n`
-      },
-      close: () => {
-        this.#subscribers.delete(wake)
-        if (this.#subscribers.size > 0) return
-        this.#stop?.()
-        this.#stop = null
-      },
+    call.defer(() => {
+      this.#subscribers.delete(call.wake)
+      if (this.#subscribers.size > 0) return
+      this.#stop?.()
+      this.#stop = null
+    })
+    return () => {
+      const hasNews = seen < this.#count
+      if (!hasNews && !isFirst) return []
+      const last = hasNews ? this.#update : noNews
+      const own = {
+        isFirst,
+        missed: hasNews ? this.#start - seen : 0,
+        restarted: restarts < this.#restarts,
+        records: last.records,
+      }
+      isFirst = false
+      seen = this.#count
+      restarts = this.#restarts
+      return [isDeepStrictEqual(own, last) ? last : own]
     }
   }
 
@@ -73,7 +81,7 @@ export class LogFeed {
     this.#start = this.#count + missed + left
     this.#count += missed + entries.length
     if (restarted) this.#restarts += 1
-    this.#records = JSON.stringify(records)
+    this.#update = Object.freeze({ isFirst: false, missed: missed + left, restarted, records })
     for (const wake of this.#subscribers) wake()
     return sleep(pauseMs)
   }

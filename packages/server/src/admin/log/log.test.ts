@@ -6,6 +6,7 @@ import { combine, defineMachine, Rejection, Table } from '@quorate/core'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
 import { DevGroup } from '../../node/dev-group.ts'
+import { defineService } from '../../service/define-service.ts'
 
 const notes = defineMachine({
   name: 'notes',
@@ -40,7 +41,7 @@ const test = suite<Context>('log')
 
 test.before(async (context) => {
   const limits = { deadlineMs: 60_000 }
-  context.group = await DevGroup.open({ machine, routes: () => {} }, { log: null, limits })
+  context.group = await DevGroup.open(defineService({ machine }), { log: null, limits })
   const { replica } = context.group.node(1)
   const { submit } = replica.part('notes')
   for (const name of ['a', 'b', 'c', 'd', 'e']) {
@@ -58,16 +59,15 @@ test.before(async (context) => {
 test.after(({ group }) => group.close())
 
 // biome-ignore lint/suspicious/noExplicitAny: tests read any field of an answer.
-async function ask({ group }: Context, url: string, query: Record<string, unknown> = {}): Promise<any> {
-  const texts = Object.entries(query).map(([name, value]) => [
-    name,
-    typeof value === 'string' ? value : JSON.stringify(value),
-  ])
-  return (await group.node(1).app.inject(`${url}?${new URLSearchParams(Object.fromEntries(texts))}`)).json()
+async function ask({ group }: Context, name: string, payload: object = {}): Promise<any> {
+  const body = (
+    await group.node(1).app.inject({ method: 'POST', url: `/queries/admin/${name}`, payload })
+  ).json()
+  return body.result ?? body
 }
 
 test('the log has the newest records first, with their inputs and results', async (context) => {
-  const { records, last } = await ask(context, '/log')
+  const { records, last } = await ask(context, 'log')
   const [add, second, long, rejected] = records as LogRecord[]
   equal(
     [add?.service, add?.name, add?.input, add?.outcome, add?.detail, add?.node, add?.index, add?.place],
@@ -82,21 +82,21 @@ test('the log has the newest records first, with their inputs and results', asyn
 })
 
 test('the log is returned in pages of complete entries, back to the first one', async (context) => {
-  const all: LogRecord[] = (await ask(context, '/log')).records
+  const all: LogRecord[] = (await ask(context, 'log')).records
   const paged: LogRecord[] = []
   for (let before: number | null | undefined; before !== null; ) {
-    const page = await ask(context, '/log', { limit: 2, ...(before && { before }) })
+    const page = await ask(context, 'log', { limit: 2, ...(before && { before }) })
     paged.push(...page.records)
     before = page.before
   }
   equal(paged, all)
-  const { records } = await ask(context, '/log', { limit: 1 })
+  const { records } = await ask(context, 'log', { limit: 1 })
   is(records.length, 3)
 })
 
 test('records are found by their service and their text', async (context) => {
   const namesOf = async (query: object): Promise<string[]> =>
-    (await ask(context, '/log', { ...query })).records.map(({ name }: LogRecord) => name)
+    (await ask(context, 'log', { ...query })).records.map(({ name }: LogRecord) => name)
   equal(await namesOf({ service: 'totals' }), ['add'])
   equal(await namesOf({ text: 'second b' }), ['write'])
   equal(await namesOf({ text: 'second b', service: 'totals' }), [])
@@ -105,7 +105,7 @@ test('records are found by their service and their text', async (context) => {
 test('any past state can be read, part by part', async (context) => {
   const { first } = context
   const at = (path: readonly string[], query = {}, index = first) =>
-    ask(context, `/log/${index}/state`, { path, ...query })
+    ask(context, 'logState', { index, path, ...query })
   equal(
     (await at([])).entries.map(({ key }: { key: string }) => key),
     ['notes', 'totals'],
@@ -130,7 +130,7 @@ test('any past state can be read, part by part', async (context) => {
 })
 
 test('long tables and lists are returned in pages', async (context) => {
-  const { last } = await ask(context, '/log')
+  const { last } = await ask(context, 'log')
   for (const [path, expected] of [
     [
       ['notes', 'texts'],
@@ -143,7 +143,7 @@ test('long tables and lists are returned in pages', async (context) => {
   ]) {
     const keys: string[] = []
     for (let after: string | null | undefined; after !== null; ) {
-      const page = await ask(context, `/log/${last}/state`, { path, limit: 2, ...(after && { after }) })
+      const page = await ask(context, 'logState', { index: last, path, limit: 2, ...(after && { after }) })
       keys.push(...page.entries.map(({ key }: { key: string }) => key))
       after = page.after
     }
@@ -152,15 +152,15 @@ test('long tables and lists are returned in pages', async (context) => {
 })
 
 test('the error for an unknown entry or an invalid path says what would work', async (context) => {
-  const unknown = await ask(context, '/log/1000/state')
+  const unknown = await ask(context, 'logState', { index: 1000 })
   is(unknown.error.code, 'no-such-entry')
   match(unknown.error.message, /has entries \d+ to \d+, but not entry 1000/)
-  match((await ask(context, '/log/2/state', { path: 'notes' })).error.message, '["store","entries"]')
+  match((await ask(context, 'logState', { index: 2, path: 'notes' })).error.message, /path: .*array/)
 })
 
 test('each change of a value is found, with the commands that may have caused it', async (context) => {
   const path = ['notes', 'texts', 'b', 'text']
-  const { changes } = await ask(context, '/log/changes', { path })
+  const { changes } = await ask(context, 'logChanges', { path })
   const described = changes.map(({ before, after, records }: (typeof changes)[number]) => [
     before,
     after,
@@ -170,9 +170,9 @@ test('each change of a value is found, with the commands that may have caused it
     ['first b', 'second b', [{ name: 'b', text: 'second b' }]],
     [undefined, 'first b', [{ name: 'b', text: 'first b' }]],
   ])
-  equal((await ask(context, '/log/changes', { path, limit: 1 })).changes, [changes[0]])
-  equal((await ask(context, '/log/changes', { path, before: changes[0].index })).changes, [changes[1]])
-  const sums = await ask(context, '/log/changes', { path: ['totals', 'sum'] })
+  equal((await ask(context, 'logChanges', { path, limit: 1 })).changes, [changes[0]])
+  equal((await ask(context, 'logChanges', { path, before: changes[0].index })).changes, [changes[1]])
+  const sums = await ask(context, 'logChanges', { path: ['totals', 'sum'] })
   equal([sums.changes.length, sums.changes[0].records.length], [1, 3])
 })
 
@@ -184,7 +184,7 @@ test('a page has fewer changes if they are long, and the next page has the rest'
   const pages: number[] = []
   for (let before: number | null | undefined; before !== null; ) {
     const query = { path: ['notes', 'texts', 'long', 'text'], ...(before && { before }) }
-    const page = await ask(context, '/log/changes', query)
+    const page = await ask(context, 'logChanges', query)
     found.push(...page.changes.map(({ after }: { after: string }) => after[0]))
     pages.push(page.changes.length)
     before = page.before
@@ -196,8 +196,12 @@ test('a page has fewer changes if they are long, and the next page has the rest'
 test('new records are sent to readers', async (context) => {
   const { group } = context
   const nodes = new Nodes([group.url(2)], {})
-  for await (const { event, data, isFirst } of follow(nodes, '/log/events', new AbortController().signal)) {
-    is(event, 'records')
+  for await (const { event, data, isFirst } of follow(
+    nodes,
+    '/watches/admin/log',
+    new AbortController().signal,
+  )) {
+    is(event, 'item')
     if (isFirst) await group.node(1).replica.part('totals').submit.add(1)
     const [record] = data['records'] as LogRecord[]
     if (record === undefined) continue

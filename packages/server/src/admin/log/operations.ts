@@ -1,30 +1,29 @@
-// GET /log: the last commands, who submitted them, what they did, and the state after each.
+// The last commands, who submitted them, what they did, and the state after each.
 
 import type { LogRecord, StateChange } from '@quorate/client'
-import { isRenewal, parseJson } from '@quorate/client/base'
+import { isRenewal } from '@quorate/client/base'
 import type { History, HistoryEntry } from '@quorate/core'
 import { asJson } from '@quorate/core/tools'
 import { z } from 'zod'
-import { allow } from '../../access/rules.ts'
-import { RequestError } from '../../adapters/http/failures.ts'
-import { events, failures, type Routes, strict } from '../../adapters/http/schemas.ts'
+import { RequestError } from '../../errors.ts'
 import { Quota, searchMs } from '../../overload/limits.ts'
+import { strict } from '../../service/schemas.ts'
 import type { ServiceNode } from '../../service/service-node.ts'
+import { define } from '../define.ts'
 import { LogFeed } from './log-feed.ts'
 import { mentions, recordsOf } from './records.ts'
-import { changePage, logPage, statePart } from './schemas.ts'
+import { changePage, logPage, logUpdate, statePart } from './schemas.ts'
 import { describePart, nothing, partAt, valueLengthMax } from './state-parts.ts'
 
-const index = z.coerce.number().int().min(0)
+const index = z.int().min(0)
 const before = index.optional().describe('Only entries before this index')
-const limit = (most: number, otherwise: number) => z.coerce.number().int().min(1).max(most).default(otherwise)
+const limit = (most: number, otherwise: number) => z.int().min(1).max(most).default(otherwise)
 
 const path = z
-  .string()
-  .default('[]')
-  .transform(parseJson)
-  .pipe(z.array(z.string(), { error: 'must be a JSON array of names, such as ["store","entries"]' }))
-  .describe('Names on the way to a part of the state, as a JSON array')
+  .array(z.string())
+  .max(100)
+  .default([])
+  .describe('Names on the way to a part of the state, such as ["store","entries"]')
 
 /** A page of changes ends after this many characters of JSON, because the node does nothing else while it sends them. */
 const changesLengthMax = 500_000
@@ -39,88 +38,75 @@ const tooManySearches = (name: string, most: number): RequestError =>
     `'${name}' already runs ${most} searches here. Wait until one has finished`,
   )
 
-export function logRoutes(app: Routes, node: ServiceNode): void {
-  const history = (): History<unknown> => node.replica.history
-  const feed = new LogFeed(history)
+/** Returns the operations of one node. They work without a majority. */
+export function logOperations() {
+  let feed: LogFeed | undefined
   const searches = new Quota(() => searchesMax, tooManySearches)
   const search = <T>(client: string, find: () => Promise<T>): Promise<T> => {
     const giveBack = searches.take(client)
     return find().finally(giveBack)
   }
 
-  app.get(
-    '/log',
-    {
-      schema: {
-        summary: 'Returns the last commands, and other records of the log',
-        querystring: strict({
-          before,
-          limit: limit(200, 100),
-          service: z.string().optional().describe('Only records of this part of the machine'),
-          text: z.string().optional().describe('Only records whose JSON contains this text'),
-          renewals: z
-            .enum(['shown', 'hidden'])
-            .default('shown')
-            .describe('Records that only keep a lease alive'),
-        }),
-        response: { 200: logPage, ...failures },
-      },
-      ...allow('operator', 'unrestricted'),
-    },
-    ({ query, identity }) => search(identity.name, () => findRecords(node, query)),
-  )
+  const queries = {
+    log: define.query({
+      summary: 'Returns the last commands, and other records of the log',
+      role: 'operator',
+      input: strict({
+        before,
+        limit: limit(200, 100),
+        service: z.string().optional().describe('Only records of this part of the machine'),
+        text: z.string().optional().describe('Only records whose JSON contains this text'),
+        renewals: z
+          .enum(['shown', 'hidden'])
+          .default('shown')
+          .describe('Records that only keep a lease alive'),
+      }).prefault({}),
+      result: logPage,
+      run: (input, { node, identity }) => search(identity.name, () => findRecords(node, input)),
+    }),
 
-  app.get(
-    '/log/events',
-    {
-      schema: {
-        summary: 'Sends the records of new entries, as events named `records`',
-        response: { 200: events, ...failures },
+    logState: define.query({
+      summary: 'Returns a part of the state as it was after an entry',
+      role: 'operator',
+      input: strict({
+        index,
+        path,
+        after: z.string().optional().describe('Only parts after the one with this key'),
+        limit: limit(1_000, 100),
+      }),
+      result: statePart,
+      run({ index, path, after, limit }, { node }) {
+        const { history } = node.replica
+        const state = history.at(index)
+        if (state !== undefined) return { index, ...describePart(partAt(state, path), after, limit) }
+        const known = `The history of this node has entries ${history.first} to ${history.last}`
+        throw new RequestError(404, 'no-such-entry', `${known}, but not entry ${index}`)
       },
-      ...allow('operator', 'unrestricted'),
-    },
-    (request, reply) =>
-      node.streams.send(request, reply, (wake) => feed.follow(wake), { needsMajority: false }),
-  )
+    }),
 
-  app.get(
-    '/log/:index/state',
-    {
-      schema: {
-        summary: 'Returns a part of the state as it was after an entry',
-        params: z.object({ index }),
-        querystring: strict({
-          path,
-          after: z.string().optional().describe('Only parts after the one with this key'),
-          limit: limit(1_000, 100),
-        }),
-        response: { 200: statePart, ...failures },
-      },
-      ...allow('operator', 'unrestricted'),
-    },
-    ({ params, query }) => {
-      const state = history().at(params.index)
-      if (state === undefined) {
-        const { first, last } = history()
-        const known = `The history of this node has entries ${first} to ${last}`
-        throw new RequestError(404, 'no-such-entry', `${known}, but not entry ${params.index}`)
-      }
-      return { index: params.index, ...describePart(partAt(state, query.path), query.after, query.limit) }
-    },
-  )
+    logChanges: define.query({
+      summary: 'Finds the entries that changed a part of the state',
+      role: 'operator',
+      input: strict({ path, before, limit: limit(100, 20) }).prefault({}),
+      result: changePage,
+      run: (input, { node, identity }) =>
+        search(identity.name, () => findChanges(node.replica.history, input)),
+    }),
+  }
 
-  app.get(
-    '/log/changes',
-    {
-      schema: {
-        summary: 'Finds the entries that changed a part of the state',
-        querystring: strict({ path, before, limit: limit(100, 20) }),
-        response: { 200: changePage, ...failures },
-      },
-      ...allow('operator', 'unrestricted'),
+  const log = define.watch({
+    summary: 'Reports the records of new entries',
+    role: 'operator',
+    worksWithoutMajority: true,
+    input: z.void(),
+    result: logUpdate,
+    open(_, call) {
+      const { replica } = call.node
+      feed ??= new LogFeed(() => replica.history)
+      return feed.follow(call)
     },
-    ({ query, identity }) => search(identity.name, () => findChanges(history(), query)),
-  )
+  })
+  return { queries, watches: { log } }
 }
 
 interface Page {

@@ -1,4 +1,4 @@
-// The responses of /log.
+// The results of the operations on the log.
 
 import { z } from 'zod'
 
@@ -54,7 +54,7 @@ export const logPage = z
       .readonly()
       .describe('The newest first. An entry is never split, so there may be a few more records than `limit`'),
   })
-  .meta({ title: 'LogPage', description: 'The response of /log' })
+  .meta({ title: 'LogPage', description: 'The last records of the log' })
 
 const change = z
   .object({
@@ -64,7 +64,7 @@ const change = z
       .array(logRecord)
       .readonly()
       .describe(
-        'Records of this entry whose input contains a name from the query parameter `path`. ' +
+        'Records of this entry whose input contains a name from `path`. ' +
           'If there are none, all records of the entry',
       ),
     before: z.unknown().optional().describe('Missing if the state had no such part'),
@@ -82,3 +82,12 @@ export const changePage = z
       .describe('The newest first. If they are long, there may be fewer than `limit`'),
   })
   .meta({ title: 'ChangePage', description: 'Changes of a part of the state' })
+
+export const logUpdate = z
+  .object({
+    isFirst: z.boolean().describe('True at the start of each stream. Entries before it may have been missed'),
+    missed: z.int().describe('Number of entries that are left out before these records'),
+    restarted: z.boolean().describe('True if the history has started over, so that indexes may repeat'),
+    records: z.array(logRecord).describe('The newest first'),
+  })
+  .meta({ title: 'LogUpdate', description: 'The records of new entries' })

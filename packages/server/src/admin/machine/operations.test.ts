@@ -6,6 +6,7 @@ import { suite } from 'uvu'
 import { equal, is } from 'uvu/assert'
 import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { DevGroup } from '../../node/dev-group.ts'
+import { defineService } from '../../service/define-service.ts'
 
 interface Book {
   readonly authors: readonly string[]
@@ -45,7 +46,7 @@ const test = suite<Context>('the current state')
 
 test.before(async (context) => {
   const limits = { deadlineMs: 60_000 }
-  context.group = await DevGroup.open({ machine, routes: () => {} }, { log: null, limits })
+  context.group = await DevGroup.open(defineService({ machine }), { log: null, limits })
   const { submit } = context.group.node(1).replica.part('library')
   await submit.add({ title: 'emma', authors: ['austen'], year: 1815 })
   await submit.add({ title: 'tales', authors: ['grimm, j', 'grimm, w'], year: 1812 })
@@ -53,45 +54,50 @@ test.before(async (context) => {
 })
 test.after(({ group }) => group.close())
 
-const get = ({ group }: Context, url: string, token?: string) =>
-  group.node(2).app.inject({ url, headers: token === undefined ? {} : { authorization: `Bearer ${token}` } })
+const ask = ({ group }: Context, name: string, payload?: object, token?: string) =>
+  group.node(2).app.inject({
+    method: 'POST',
+    url: `/queries/admin/${name}`,
+    ...(payload && { payload }),
+    headers: token === undefined ? {} : { authorization: `Bearer ${token}` },
+  })
 
-const list = async <Item>(context: Context, query: string): Promise<MachineList<Item>> =>
-  (await get(context, `/machine/${query}&service=library`)).json()
+const list = async <Item>(context: Context, name: string, input: object): Promise<MachineList<Item>> =>
+  (await ask(context, name, { service: 'library', ...input })).json().result
 
 test('each service lists its fields, and each field has a value', async (context) => {
-  equal((await get(context, '/machine')).json().services[0].fields, [
+  equal((await ask(context, 'machine')).json().result.services[0].fields, [
     { name: 'books', rows: 3, indexes: ['author', 'year'] },
     { name: 'openedAt', rows: null, indexes: [] },
   ])
-  equal((await get(context, '/machine/value?service=library&field=books&key=tao')).json(), {
+  equal((await ask(context, 'value', { service: 'library', field: 'books', key: 'tao' })).json().result, {
     value: { authors: [], year: -400 },
   })
-  for (const query of [
-    'value?field=__proto__',
-    'timers?service=none',
-    'rows?service=library&table=books&index=x',
-  ])
-    is((await get(context, `/machine/${query}`)).statusCode, 404, query)
+  for (const [query, input] of [
+    ['value', { field: '__proto__' }],
+    ['timers', { service: 'none' }],
+    ['rows', { service: 'library', table: 'books', index: 'x' }],
+  ] as const)
+    is((await ask(context, query, input)).statusCode, 404, query)
 })
 
 test('a table is searched by key or by an index, and each row is listed once', async (context) => {
-  const find = async (query: string): Promise<unknown> => {
-    const { items, isCut } = await list<TableRow>(context, `rows?table=books&${query}`)
+  const find = async (input: object): Promise<unknown> => {
+    const { items, isCut } = await list<TableRow>(context, 'rows', { table: 'books', ...input })
     return [items.map(({ key }) => key).join(' '), isCut]
   }
-  equal(await find('search=ta'), ['tales tao', false])
-  equal(await find('limit=2'), ['emma tales', true])
-  equal(await find('index=author&search=grimm&limit=1'), ['tales', false])
-  equal(await find('index=year'), ['tao tales emma', false])
-  equal(await find('index=year&search=1815'), ['emma', false])
+  equal(await find({ search: 'ta' }), ['tales tao', false])
+  equal(await find({ limit: 2 }), ['emma tales', true])
+  equal(await find({ index: 'author', search: 'grimm', limit: 1 }), ['tales', false])
+  equal(await find({ index: 'year' }), ['tao tales emma', false])
+  equal(await find({ index: 'year', search: '1815' }), ['emma', false])
 })
 
 test('timers are listed in the order of firing, until their inputs are too large', async (context) => {
   const { submit } = context.group.node(1).replica.part('library')
   await submit.lend({ title: 'emma', days: 2, note: 'later' })
   await submit.lend({ title: 'tao', days: 1, note: 'sooner' })
-  const { items } = await list<TimerInfo>(context, 'timers?search=a')
+  const { items } = await list<TimerInfo>(context, 'timers', { search: 'a' })
   equal(
     items.map(({ key, name, input }) => [key, name, input]),
     [
@@ -99,17 +105,17 @@ test('timers are listed in the order of firing, until their inputs are too large
       ['emma', 'remind', 'later'],
     ],
   )
-  equal((await get(context, '/machine/timers?service=other')).json().items, [])
+  equal((await ask(context, 'timers', { service: 'other' })).json().result.items, [])
   for (let each = 0; each < 20; each++)
     await submit.lend({ title: `big ${each}`, days: 3, note: 'x'.repeat(60_000) })
-  const large = await list<TimerInfo>(context, 'timers?search=big')
+  const large = await list<TimerInfo>(context, 'timers', { search: 'big' })
   equal([large.items.length, large.isCut, JSON.stringify(large).length < 50_000], [17, true, true])
 })
 
 test('an effect shows its attempts and its last error', async (context) => {
   const replica = context.group.node(1).replica.part('library')
   await replica.submit.order('ulysses')
-  const find = async () => (await list<EffectInfo>(context, 'effects?search=uly')).items[0]
+  const find = async () => (await list<EffectInfo>(context, 'effects', { search: 'uly' })).items[0]
   equal([(await find())?.attempt, (await find())?.lastError], [0, null])
   replica.perform({ order: () => Promise.reject(new Error('Sold out')) })
   await waitUntil(async () => (await find())?.lastError === 'Sold out')
@@ -119,9 +125,9 @@ test('an effect shows its attempts and its last error', async (context) => {
 
 test('only operators see values', async (context) => {
   const token = await context.group.createToken('eve', { role: 'client' })
-  is((await get(context, '/machine', token)).statusCode, 200)
-  for (const path of ['value', 'rows?table=books', 'timers', 'effects'])
-    is((await get(context, `/machine/${path}`, token)).statusCode, 403, path)
+  is((await ask(context, 'machine', undefined, token)).statusCode, 200)
+  for (const path of ['value', 'rows', 'timers', 'effects'])
+    is((await ask(context, path, {}, token)).statusCode, 403, path)
 })
 
 test.run()

@@ -1,10 +1,10 @@
-// The responses of /machine.
+// The results of the operations on the machine's state.
 
 import { z } from 'zod'
 
 const shortened = z
   .unknown()
-  .describe('JSON as in /log: a Date is `{ $date }`, for example, and long values are shortened')
+  .describe('JSON as in the log: a Date is `{ $date }`, for example, and long values are shortened')
 
 const list = <Item extends z.ZodType>(item: Item) =>
   z.object({
@@ -38,11 +38,11 @@ export const shapes = z
     isCombined: z
       .boolean()
       .describe(
-        'Whether the services are parts of a combined machine. A path in /log then starts with the service',
+        'Whether the services are parts of a combined machine. A path in `logState` then starts with the service',
       ),
     services: z.array(shape).readonly(),
   })
-  .meta({ title: 'MachineShapes', description: 'The response of /machine' })
+  .meta({ title: 'MachineShapes', description: 'The fields of the state of each service' })
 
 export const stateValue = z.object({ value: shortened })
 

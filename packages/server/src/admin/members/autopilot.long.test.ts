@@ -10,6 +10,7 @@ import { equal, is, match } from 'uvu/assert'
 import { temporaryFolder } from '../../../../../scripts/temporary-folder.ts'
 import { counter } from '../../counter.test-support.ts'
 import { type OpenNode, openNode } from '../../node/node.ts'
+import { defineService } from '../../service/define-service.ts'
 import { listRemoved } from './removed.ts'
 import { changeVoters } from './voters.ts'
 
@@ -58,7 +59,7 @@ class Group {
     }
     const storage = hasDisk ? new MemoryDisk().open() : undefined
     const options = { group: 'group', prefix: 'quorate.', transport, storage, map, log: null }
-    this.#nodes.set(nodeid, await openNode({ machine: counter, routes: () => {} }, options))
+    this.#nodes.set(nodeid, await openNode(defineService({ machine: counter }), options))
   }
 
   async stop(nodeid: number): Promise<void> {

@@ -3,7 +3,7 @@
 
 import type { NodeReport } from '@quorate/client'
 import { QuorateError, type Replica } from '@quorate/core'
-import type { FastifyBaseLogger } from 'fastify'
+import type { Log } from '../../overload/log-limits.ts'
 import { type Change, planChange, type Situation, type VoterSettings } from './plan.ts'
 import { listRemoved, updateRemoved } from './removed.ts'
 
@@ -13,7 +13,7 @@ export interface AutopilotOptions {
   readonly nodes: () => readonly NodeReport[]
   /** Returns `null` while the group's settings are not known. Nothing changes then. */
   readonly settings: () => VoterSettings | null
-  readonly log: FastifyBaseLogger | null
+  readonly log: Log | null
 }
 
 const intervalMs = 1_000

@@ -1,20 +1,18 @@
-// Draining a node: the routes with which an operator does it, and the drain before a node stops.
+// Draining a node: the operations with which an operator does it, and the drain before a node stops.
 
 import type { Drain, DrainResponse } from '@quorate/client'
 import { QuorateError, type Replica } from '@quorate/core'
-import type { FastifyBaseLogger } from 'fastify'
 import { z } from 'zod'
-import { allow } from '../../access/rules.ts'
-import { RequestError } from '../../adapters/http/failures.ts'
-import { failures, type Routes, strict } from '../../adapters/http/schemas.ts'
+import { RequestError } from '../../errors.ts'
+import type { Log } from '../../overload/log-limits.ts'
+import { strict } from '../../service/schemas.ts'
 import type { ServiceNode } from '../../service/service-node.ts'
+import { define, nodeid, operatorCommand } from '../define.ts'
 import { drain } from '../status/schemas.ts'
-
-const params = strict({ nodeid: z.coerce.number().int().min(1).describe('Node id') })
 
 const responseSchema = z
   .object({ node: z.int(), drain: drain.nullable().describe('`null` unless the node is draining') })
-  .meta({ title: 'DrainResponse', description: 'The response of the routes below /drains' })
+  .meta({ title: 'DrainResponse', description: 'A node and its drain' })
 
 /** Returns the drain of a node, as far as this replica knows it; `null` if the node is not draining. */
 export function findDrain({ status }: Pick<Replica, 'status'>, nodeid: number): Drain | null {
@@ -24,57 +22,54 @@ export function findDrain({ status }: Pick<Replica, 'status'>, nodeid: number): 
     : { until: found.until, effects: [...found.effects], isLeading: found.isLeading }
 }
 
-export function drainRoutes(app: Routes, node: ServiceNode): void {
-  const { replica } = node
-  const show = (nodeid: number): DrainResponse => ({ node: nodeid, drain: findDrain(replica, nodeid) })
-  /** Reads linearizably, so that a node that has just joined is known. */
-  const readKnown = (nodeid: number): Promise<DrainResponse> =>
-    node.barrier().then(() => {
-      const { voters, members, drains } = replica.status
-      const known = new Set([...voters.nodeids, ...[...members, ...drains].map((each) => each.nodeid)])
-      if (known.has(nodeid)) return show(nodeid)
-      const message = `There is no node with the nodeid ${nodeid}. The group has the nodes ${[...known].join(', ')}`
-      throw new RequestError(404, 'no-such-node', message)
-    })
-  const schema = { params, response: { 200: responseSchema, ...failures } }
+const showDrain = ({ replica }: ServiceNode, node: number): DrainResponse => ({
+  node,
+  drain: findDrain(replica, node),
+})
 
-  app.get(
-    '/drains/:nodeid',
-    {
-      schema: { ...schema, summary: 'Shows whether a node is draining, and what it still does' },
-      ...allow('reader', 'unrestricted'),
-    },
-    ({ params }) => readKnown(params.nodeid),
-  )
+/** Reads linearizably, so that a node that has just joined is known. */
+async function readKnown(node: ServiceNode, nodeid: number): Promise<DrainResponse> {
+  await node.barrier()
+  const { voters, members, drains } = node.replica.status
+  const known = new Set([...voters.nodeids, ...[...members, ...drains].map((each) => each.nodeid)])
+  if (known.has(nodeid)) return showDrain(node, nodeid)
+  const message = `There is no node with the nodeid ${nodeid}. The group has the nodes ${[...known].join(', ')}`
+  throw new RequestError(404, 'no-such-node', message)
+}
 
-  app.put(
-    '/drains/:nodeid',
-    {
-      schema: {
-        ...schema,
-        summary: 'Drains a node until it is resumed: it takes no new work, and finishes what it does',
-      },
-      ...allow('operator', 'unrestricted'),
-    },
-    async ({ params: { nodeid } }) => {
-      await readKnown(nodeid)
-      await replica.drain({ nodeid, wait: false, deadlineMs: node.limits.deadlineMs })
-      return show(nodeid)
-    },
-  )
+const schemas = { input: strict({ node: nodeid }), result: responseSchema }
 
-  app.delete(
-    '/drains/:nodeid',
-    {
-      schema: { ...schema, summary: 'Resumes a node, so that it takes work again' },
-      ...allow('operator', 'unrestricted'),
+export const getDrain = define.query({
+  ...schemas,
+  summary: 'Shows whether a node is draining, and what it still does',
+  role: 'reader',
+  run: (input, { node }) => readKnown(node, input.node),
+})
+
+export const drainCommands = {
+  drain: define.command({
+    ...operatorCommand,
+    ...schemas,
+    summary: 'Drains a node until it is resumed: it takes no new work, and finishes what it does',
+    audit: ['node'],
+    async run({ node: nodeid }, { node }) {
+      await readKnown(node, nodeid)
+      await node.replica.drain({ nodeid, wait: false, deadlineMs: node.limits.deadlineMs })
+      return showDrain(node, nodeid)
     },
-    async ({ params: { nodeid } }) => {
-      await readKnown(nodeid)
-      await replica.resume({ nodeid, deadlineMs: node.limits.deadlineMs })
-      return show(nodeid)
+  }),
+
+  resume: define.command({
+    ...operatorCommand,
+    ...schemas,
+    summary: 'Resumes a node, so that it takes work again',
+    audit: ['node'],
+    async run({ node: nodeid }, { node }) {
+      await readKnown(node, nodeid)
+      await node.replica.resume({ nodeid, deadlineMs: node.limits.deadlineMs })
+      return showDrain(node, nodeid)
     },
-  )
+  }),
 }
 
 /** How often the log shows what a stopping node waits for, if that has changed. */
@@ -90,7 +85,7 @@ const namedMax = 10
 export async function drainBeforeStop(
   replica: Replica,
   { timeoutMs, hurry }: { readonly timeoutMs: number; readonly hurry: AbortSignal },
-  log: FastifyBaseLogger,
+  log: Log,
 ): Promise<void> {
   const work = (): string => {
     const { effects = [] } = findDrain(replica, replica.status.self.nodeid) ?? {}

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { defineMachine, type ForceOrder, MemoryNetwork, openReplica, type Replica } from '@quorate/core'
 import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
-import type { RequestError } from '../../adapters/http/failures.ts'
+import type { RequestError } from '../../errors.ts'
 import { logQuorum } from '../status/operator-messages.ts'
 import { force } from './force.ts'
 

@@ -1,78 +1,44 @@
-// The operator's socket. It is a file that only root and the user of the service can open, so everybody who uses it
-// counts as an operator. It serves the same requests as the port, and also POST /force, which lets a group continue
-// without nodes that are lost for good. Other clients must not be able to do that.
+// `force` lets a group continue without nodes that are lost for good. Only the operator's socket serves it.
 
-import { createServer } from 'node:net'
 import { type ForceOrder, type Obstacle, QuorateError, type Replica, type ReplicaStatus } from '@quorate/core'
-import type { FastifyInstance } from 'fastify'
 import { z } from 'zod'
-import { trust, usesOperatorSocket } from '../../access/admission.ts'
-import { allow } from '../../access/rules.ts'
-import { RequestError } from '../../adapters/http/failures.ts'
-import { listenPrivately } from '../../adapters/http/listen.ts'
-import { servePlain } from '../../adapters/http/port.ts'
-import { failures, type Routes, strict } from '../../adapters/http/schemas.ts'
+import { RequestError } from '../../errors.ts'
+import { strict } from '../../service/schemas.ts'
+import { define, operatorCommand } from '../define.ts'
 import { describeObstacle, whyNot } from '../status/operator-messages.ts'
+import { checkOtherNodes } from './other-nodes.ts'
 
 const deadlineMs = 10_000
 
-/**
- * Lets an application also serve requests at the socket file `path`, until the returned object is disposed.
- *
- * @throws {Error} as `listenPrivately`
- */
-export async function openOperatorSocket(
-  { server }: FastifyInstance,
-  path: string,
-): Promise<AsyncDisposable> {
-  const socket = createServer((connection) => {
-    trust(connection)
-    // An error closes the socket, and concerns only its client.
-    connection.on('error', () => {})
-    // A connection that sends nothing would keep the process alive.
-    connection.unref().once('data', () => connection.ref())
-    servePlain(server, connection)
-  })
-  await listenPrivately(socket, path)
-  return {
-    async [Symbol.asyncDispose]() {
-      socket.close()
-    },
-  }
-}
-
 const nodeids = z.array(z.number())
 
-/** @param checkOthers throws if other nodes may have a majority, and otherwise returns warnings */
-export function forceRoute(app: Routes, replica: Replica, checkOthers: () => Promise<string[]>): void {
-  app.post(
-    '/force',
-    {
-      schema: {
-        summary: "Continues without nodes that are lost for good. Only the operator's socket serves this",
-        body: strict({
-          missing: nodeids.optional().describe('All voters that are lost'),
-          voters: nodeids.optional().describe('Nodes that vote from now on. Default: the same as before'),
-          logOf: z.number().optional().describe('Node whose log to use, if the logs differ'),
-          split: z.boolean().optional().describe('Forces the group without asking the other nodes'),
-        }),
-        response: { 200: z.looseObject({}), ...failures },
-      },
-      ...allow('operator', 'unrestricted'),
-      audit: ['missing', 'voters', 'logOf', 'split'],
-      onRequest: async (request) => {
-        if (!usesOperatorSocket(request)) throw new RequestError(403, 'forbidden', onlySocket)
-      },
-    },
-    async ({ body: { split, ...order } }) => {
-      const warnings = split || replica.status.primary ? [] : await checkOthers()
-      return { ...(await force(replica, order, deadlineMs)), warnings }
-    },
-  )
-}
+export const forceCommand = define.command({
+  ...operatorCommand,
+  summary: "Continues without nodes that are lost for good. Only the operator's socket serves this",
+  audit: ['missing', 'voters', 'logOf', 'split'],
+  input: strict({
+    missing: nodeids.optional().describe('All voters that are lost'),
+    voters: nodeids.optional().describe('Nodes that vote from now on. Default: the same as before'),
+    logOf: z.number().optional().describe('Node whose log to use, if the logs differ'),
+    split: z.boolean().optional().describe('Forces the group without asking the other nodes'),
+  }),
+  result: z
+    .object({
+      primary: z.boolean().describe('False if the order has taken effect, but the group has no majority yet'),
+      members: z.array(z.object({ nodeid: z.int(), pid: z.int() })),
+      voters: z.object({ policy: z.string(), nodeids }),
+      warnings: z.array(z.string()).describe('What asking the other nodes could not rule out'),
+    })
+    .meta({ title: 'ForcedGroup', description: 'A group after it was forced' }),
+  async run({ split, ...order }, { address, node, context }) {
+    if (address !== 'socket') throw new RequestError(403, 'forbidden', onlySocket)
+    const warnings = split || node.replica.status.primary ? [] : await checkOtherNodes(node, context.endpoint)
+    return { ...(await force(node.replica, order, deadlineMs)), warnings }
+  },
+})
 
 const onlySocket =
-  "Only the operator's socket serves POST /force. Run `quorate force` on the host of this node"
+  "Only the operator's socket can force a group. Run `quorate force` on the host of this node"
 
 /**
  * Time that `force` waits if the replica reports the same kind of obstacle as before the order. That report may come

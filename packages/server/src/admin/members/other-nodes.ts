@@ -3,9 +3,9 @@
 import { isIPv6 } from 'node:net'
 import type { NodeReport } from '@quorate/client'
 import { errorOf, Node, NoResponse } from '@quorate/client/base'
-import { RequestError } from '../../adapters/http/failures.ts'
 import { findCa } from '../../adapters/tls/ca.ts'
 import type { Endpoint } from '../../adapters/tls/endpoint.ts'
+import { RequestError } from '../../errors.ts'
 import type { ServiceNode } from '../../service/service-node.ts'
 
 /** `/healthz` takes up to 2 s. */

@@ -1,54 +1,43 @@
-// The route with which an operator changes the voters of the group.
+// The command with which an operator changes the voters of the group.
 
 import type { VotersResponse } from '@quorate/client'
 import { type ChangeVotersOptions, QuorateError } from '@quorate/core'
 import { z } from 'zod'
-import { allow } from '../../access/rules.ts'
-import { RequestError } from '../../adapters/http/failures.ts'
-import { failures, type Routes, strict } from '../../adapters/http/schemas.ts'
+import { RequestError } from '../../errors.ts'
+import { strict } from '../../service/schemas.ts'
 import type { ServiceNode } from '../../service/service-node.ts'
+import { define, nodeid, operatorCommand } from '../define.ts'
 import { updateRemoved } from './removed.ts'
 
 /** Corosync supports far fewer nodes. */
 const listedMax = 256
 
-const given = z.array(z.int().min(1).max(0xffff_ffff)).max(listedMax).optional()
+const given = z.array(nodeid).max(listedMax).optional()
 
 const responseSchema = z
   .object({
-    from: z.array(z.int()).readonly().describe('The voters before the change'),
-    to: z.array(z.int()).readonly().describe('The voters after the change'),
-    waitingFor: z.array(z.int()).readonly().describe('Nodes that must catch up before the change can start'),
+    from: z.array(z.int()).describe('The voters before the change'),
+    to: z.array(z.int()).describe('The voters after the change'),
+    waitingFor: z.array(z.int()).describe('Nodes that must catch up before the change can start'),
     isDone: z.boolean().describe('False after a dry run, and while nodes catch up'),
   })
   .meta({
     title: 'VotersResponse',
-    description: 'The response of POST /voters. All lists are ascending node ids',
+    description: 'A change of the voters. All lists are ascending node ids',
   })
 
-export function votersRoute(app: Routes, node: ServiceNode): void {
-  app.post(
-    '/voters',
-    {
-      schema: {
-        summary:
-          'Adds and removes voters. While new voters catch up, returns 202: then send the request again',
-        body: strict({
-          add: given.describe('Nodes that vote after the change'),
-          remove: given.describe('Nodes that do not vote after the change'),
-          dryRun: z.boolean().optional().describe('Only checks the change'),
-        }),
-        response: { 200: responseSchema, 202: responseSchema, ...failures },
-      },
-      ...allow('operator', 'unrestricted'),
-      audit: ['add', 'remove', 'dryRun'],
-    },
-    async ({ body }, reply) => {
-      const response = await changeVoters(node, body)
-      return reply.code(response.isDone || body.dryRun ? 200 : 202).send(response)
-    },
-  )
-}
+export const changeVotersCommand = define.command({
+  ...operatorCommand,
+  summary: 'Adds and removes voters. While new voters catch up, it is not done: then send it again',
+  audit: ['add', 'remove', 'dryRun'],
+  input: strict({
+    add: given.describe('Nodes that vote after the change'),
+    remove: given.describe('Nodes that do not vote after the change'),
+    dryRun: z.boolean().optional().describe('Only checks the change'),
+  }),
+  result: responseSchema,
+  run: (change, { node }) => changeVoters(node, change),
+})
 
 /**
  * Carries out an operator's change of the voters, unless nodes must first catch up: that can take longer than a request

@@ -1,15 +1,16 @@
 // Health, metrics and the OpenAPI document. Load balancers and monitors need no token.
 
 import { QuorateError } from '@quorate/core'
+import type { Registry } from 'prom-client'
 import { z } from 'zod'
-import { allow } from '../../access/rules.ts'
-import { RequestError } from '../../adapters/http/failures.ts'
+import { allow } from '../../adapters/http/access.ts'
 import { failures, type Routes } from '../../adapters/http/schemas.ts'
+import { RequestError } from '../../errors.ts'
 import type { ServiceNode } from '../../service/service-node.ts'
 import { whyNot } from '../status/operator-messages.ts'
 
-export function monitoringRoutes(app: Routes, node: ServiceNode): void {
-  const { replica, metrics } = node
+export function monitoringRoutes(app: Routes, node: ServiceNode, collectMetrics: () => Registry): void {
+  const { replica } = node
   app.get(
     '/healthz',
     {
@@ -63,7 +64,7 @@ export function monitoringRoutes(app: Routes, node: ServiceNode): void {
       },
       ...allow(null),
     },
-    async (_, reply) => reply.type(metrics.contentType).send(await metrics.metrics()),
+    async (_, reply) => reply.type(node.metrics.contentType).send(await collectMetrics().metrics()),
   )
 
   let document: string | undefined

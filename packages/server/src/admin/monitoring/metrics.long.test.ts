@@ -9,10 +9,11 @@ import { temporaryFolder } from '../../../../../scripts/temporary-folder.ts'
 import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { DevGroup } from '../../node/dev-group.ts'
 import { type OpenNode, openNode } from '../../node/node.ts'
-import { addGauges } from './metrics.ts'
+import { defineService } from '../../service/define-service.ts'
+import { addGauges } from '../../service/metrics.ts'
 
 const machine = defineMachine({ name: 'idle', version: 1, initial: () => ({}), reducers: {} })
-const service = { machine, routes: () => {} }
+const service = defineService({ machine })
 
 /** Returns the sum of the series that begin like this. */
 async function read({ app }: Pick<OpenNode<typeof machine>, 'app'>, series: string): Promise<number> {

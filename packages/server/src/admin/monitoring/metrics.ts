@@ -1,40 +1,18 @@
 // The metrics that every service has. Anybody may read them, so no label contains a name that a client has chosen.
 
 import type { Problem } from '@quorate/client'
-import { QuorateError, type Replica } from '@quorate/core'
+import type { Replica } from '@quorate/core'
 import type { FileStorage } from '@quorate/storage'
-import type { FastifyInstance } from 'fastify'
 import { Counter, exponentialBuckets, Gauge, Histogram, type Registry } from 'prom-client'
+import type { Polls } from '../../dispatch/polls.ts'
+import { addGauges } from '../../service/metrics.ts'
 import type { ServiceNode } from '../../service/service-node.ts'
 import { notices } from '../status/warnings.ts'
 
-/** Metrics by name, each with its help text and a function that returns its value. */
-export type Gauges = Readonly<Record<string, readonly [help: string, read: () => number]>>
-
-/**
- * Adds metrics whose values are read when a monitor asks. During an upgrade, the state may not have the version that the
- * service expects. A metric that reads the state then has no value.
- */
-export function addGauges(registry: Registry, prefix: string, gauges: Gauges): void {
-  for (const [name, [help, read]] of Object.entries(gauges))
-    new Gauge({
-      name: `${prefix}${name}`,
-      help,
-      registers: [registry],
-      collect() {
-        try {
-          this.set(read())
-        } catch (error) {
-          if (!(error instanceof QuorateError)) throw error
-          this.remove()
-        }
-      },
-    })
-}
-
 /** Measures the replica and its group. @param listProblems returns all present problems */
 export function measure(
-  { replica, metrics, polls }: ServiceNode,
+  { replica, metrics }: ServiceNode,
+  polls: Polls,
   listProblems: () => readonly Problem[],
 ): void {
   addGauges(metrics, 'quorate_', {
@@ -122,25 +100,4 @@ function measureProblems(registry: Registry, listProblems: () => readonly Proble
         this.inc({ code, critical: `${isCritical}`, node: node ?? '' })
     },
   })
-}
-
-export type ObserveRequest = (method: string, route: string, status: number, durationMs: number) => void
-
-/** Measures all requests. Returns the function that counts a call of a batch as a request. */
-export function measureRequests(app: FastifyInstance, registry: Registry): ObserveRequest {
-  const requests = new Histogram({
-    name: 'quorate_request_duration_seconds',
-    help: 'Time to respond to a request, including the wait of a long poll',
-    labelNames: ['method', 'route', 'status'],
-    // The highest ones are for long polls.
-    buckets: [0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 10, 30, 60],
-    registers: [registry],
-  })
-  const observe: ObserveRequest = (method, route, status, durationMs) =>
-    requests.observe({ method, route, status }, durationMs / 1000)
-  app.addHook('onResponse', ({ method, routeOptions }, { statusCode, elapsedTime }, done) => {
-    observe(method, routeOptions.url ?? 'none', statusCode, elapsedTime)
-    done()
-  })
-  return observe
 }

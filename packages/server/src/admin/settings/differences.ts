@@ -1,7 +1,7 @@
 // Finds settings of one node that differ between the nodes. Clients would notice this only after a fail-over.
 
 import type { NodeReport } from '@quorate/client'
-import type { FoundProblem } from '../status/problems.ts'
+import type { FoundProblem } from '../../service/reports.ts'
 
 export function* findDifferentSettings(nodes: readonly NodeReport[]): Iterable<FoundProblem> {
   const heard = nodes.flatMap(({ node, state, settings }) =>

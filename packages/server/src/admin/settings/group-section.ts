@@ -4,24 +4,13 @@
 import type { Setting, SettingValue } from '@quorate/client'
 import { pause } from '@quorate/client/base'
 import { type ConfigProblem, CorosyncError, spellChecker } from '@quorate/cmap-config'
-import { type CallOptions, QuorateError, Rejection } from '@quorate/core'
+import { QuorateError, Rejection } from '@quorate/core'
 import type { z } from 'zod'
 import { writeAudit } from '../../dispatch/audit.ts'
+import type { GroupValues } from '../../service/service-node.ts'
 import { type Field, findConflict, formatValue, listFields, readSetting, type Values } from './fields.ts'
 import type { KeyFollower } from './local-map.ts'
 import { recordChange, rejectValue, type Section, type SettingsHost } from './section.ts'
-
-/** The place in the replicated state that has the values. */
-export interface GroupValues {
-  /** Returns the values as this replica has applied them. */
-  peek(): Values
-  /** Linearizable read. @throws {QuorateError} also while the group runs another version of the machine */
-  read(call: CallOptions): Promise<Values>
-  /** Changes these values atomically, and keeps all others. */
-  submit(changes: Values): Promise<unknown>
-  /** Calls `listener` after each change. Returns a function that ends this. */
-  subscribe(listener: () => void): () => void
-}
 
 /** The last change of a setting, as a record in the replica's metadata. It also exists after `unset`. */
 interface Note extends NonNullable<Setting['change']>, Pick<Setting, 'source'> {

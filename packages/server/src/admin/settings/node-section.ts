@@ -4,7 +4,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { Setting, SettingValue } from '@quorate/client'
 import type { ConfigProblem } from '@quorate/cmap-config'
 import type { z } from 'zod'
-import { RequestError } from '../../adapters/http/failures.ts'
+import { RequestError } from '../../errors.ts'
 import { type Field, listFields, readSetting, type Values } from './fields.ts'
 import { recordChange, rejectValue, type Section, type SettingsHost } from './section.ts'
 

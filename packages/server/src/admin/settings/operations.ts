@@ -1,11 +1,11 @@
-// The routes that show and change settings.
+// The operations that show and change settings.
 
-import type { Setting } from '@quorate/client'
+import type { Setting, SettingValue } from '@quorate/client'
 import { z } from 'zod'
-import { allow } from '../../access/rules.ts'
-import { RequestError } from '../../adapters/http/failures.ts'
-import { failures, type Routes, stale, strict } from '../../adapters/http/schemas.ts'
-import type { ServiceNode } from '../../service/service-node.ts'
+import { RequestError } from '../../errors.ts'
+import type { Call } from '../../service/call.ts'
+import { strict } from '../../service/schemas.ts'
+import { define, nodeid, operatorCommand, readCurrent } from '../define.ts'
 
 const value = z
   .union([z.number(), z.boolean(), z.string()])
@@ -55,93 +55,70 @@ const setting = z
   })
   .meta({ title: 'Setting', description: 'A setting of the group, or of one node' })
 
-const params = strict({ name: z.string().max(255).describe('Name of the setting, such as http.deadlineMs') })
+const name = z.string().max(255).describe('Name of the setting, such as http.deadlineMs')
 
-const querystring = strict({
-  node: z.coerce
-    .number()
-    .int()
-    .min(1)
-    .optional()
-    .describe('Id of the node to change. Any other node rejects the request'),
+const target = strict({
+  name,
+  node: nodeid.optional().describe('Id of the node to change. Any other node rejects the request'),
 })
 
 /** A value of Corosync's map has at most 16 KiB, and a character has up to three bytes. */
 const givenText = z.string().max(4_096)
 
-export function settingRoutes(app: Routes, node: ServiceNode): void {
-  const { settings } = node
-  const response = { 200: setting, ...failures }
-  /** A client that fails over, or a load balancer, can deliver a request to any node. */
-  const checkNode = (meant: number | undefined): void => {
-    const { nodeid } = node.replica.status.self
-    if (meant === undefined || meant === nodeid) return
-    const message = `This change is for node ${meant}, but node ${nodeid} received it. Send it to node ${meant}`
-    throw new RequestError(409, 'wrong-node', message)
-  }
+export const settingQueries = {
+  settings: define.query({
+    summary: 'Lists the settings of the group and of this node',
+    role: 'reader',
+    input: strict({
+      prefix: z.string().default('').describe('Lists only the names that start with this'),
+    }).prefault({}),
+    result: z.array(setting),
+    run: ({ prefix }, call) =>
+      readCurrent(call, () => call.node.settings.list().filter(({ name }) => name.startsWith(prefix))),
+  }),
 
-  app.get(
-    '/settings',
-    {
-      schema: {
-        summary: 'Lists the settings of the group and of this node',
-        querystring: stale.extend({
-          prefix: z.string().default('').describe('Lists only the names that start with this'),
-        }),
-        response: { 200: z.array(setting), ...failures },
-      },
-      ...allow('reader', 'unrestricted'),
+  setting: define.query({
+    summary: 'Returns a setting',
+    role: 'reader',
+    input: strict({ name }),
+    result: setting,
+    run({ name }, call) {
+      const get = (): Setting => call.node.settings.get(name)
+      return get().scope === 'group' ? readCurrent(call, get) : get()
     },
-    ({ query: { prefix, stale } }) => {
-      const list = (): Setting[] => settings.list().filter(({ name }) => name.startsWith(prefix))
-      return stale ? list() : node.after(node.barrier(), list)
-    },
-  )
+  }),
+}
 
-  app.get(
-    '/settings/:name',
-    {
-      schema: { summary: 'Returns a setting', params, querystring: stale, response },
-      ...allow('reader', 'unrestricted'),
-    },
-    async ({ params: { name }, query }) => {
-      if (settings.get(name).scope === 'group' && !query.stale) await node.barrier()
-      return settings.get(name)
-    },
-  )
+export const settingCommands = {
+  setSetting: define.command({
+    ...operatorCommand,
+    summary: 'Changes a setting of the group, or of this node until its Corosync restarts',
+    audit: ['name', 'value'],
+    input: target.extend({
+      value: z
+        .union([z.number(), z.boolean(), givenText])
+        .describe('The new value. A string may stand for a number, a duration, a size or a boolean'),
+    }),
+    result: setting,
+    run: changeSetting,
+  }),
 
-  app.put(
-    '/settings/:name',
-    {
-      schema: {
-        summary: 'Changes a setting of the group, or of this node until its Corosync restarts',
-        params,
-        querystring,
-        body: strict({
-          value: z
-            .union([z.number(), z.boolean(), givenText])
-            .describe('The new value. A string may stand for a number, a duration, a size or a boolean'),
-        }),
-        response,
-      },
-      ...allow('operator', 'unrestricted'),
-      audit: ['value'],
-    },
-    ({ params, query, body, identity }) => {
-      checkNode(query.node)
-      return settings.change(params.name, body.value, identity.name)
-    },
-  )
+  unsetSetting: define.command({
+    ...operatorCommand,
+    summary: 'Restores the default of a setting',
+    audit: ['name'],
+    input: target,
+    result: setting,
+    run: changeSetting,
+  }),
+}
 
-  app.delete(
-    '/settings/:name',
-    {
-      schema: { summary: 'Restores the default of a setting', params, querystring, response },
-      ...allow('operator', 'unrestricted'),
-    },
-    ({ params, query, identity }) => {
-      checkNode(query.node)
-      return settings.change(params.name, undefined, identity.name)
-    },
-  )
+function changeSetting(
+  { name, value, node: meant }: z.output<typeof target> & { readonly value?: SettingValue },
+  { node, identity }: Call,
+): Promise<Setting> {
+  if (meant === undefined || meant === node.nodeid) return node.settings.change(name, value, identity.name)
+  // A client that fails over, or a load balancer, can deliver a request to any node.
+  const message = `This change is for node ${meant}, but node ${node.nodeid} received it. Send it to node ${meant}`
+  throw new RequestError(409, 'wrong-node', message)
 }

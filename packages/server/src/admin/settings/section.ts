@@ -3,8 +3,8 @@
 import type { Setting, SettingValue } from '@quorate/client'
 import type { ConfigProblem } from '@quorate/cmap-config'
 import type { Replica } from '@quorate/core'
-import type { FastifyBaseLogger } from 'fastify'
-import { RequestError } from '../../adapters/http/failures.ts'
+import { RequestError } from '../../errors.ts'
+import type { Log } from '../../overload/log-limits.ts'
 import { formatValue } from './fields.ts'
 import type { LocalMap } from './local-map.ts'
 
@@ -12,7 +12,7 @@ import type { LocalMap } from './local-map.ts'
 export interface SettingsHost {
   readonly replica: Replica
   readonly map: LocalMap
-  readonly log: FastifyBaseLogger | null
+  readonly log: Log | null
   /** Returns how long a change may wait for the group, in milliseconds. */
   deadlineMs(): number
   /** Writes an event to this node's log and timeline. */

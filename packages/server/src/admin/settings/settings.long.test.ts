@@ -9,8 +9,9 @@ import { test } from 'uvu'
 import { equal, is, match, not, ok } from 'uvu/assert'
 import { z } from 'zod'
 import { waitUntil } from '../../../../../test/support/wait-until.ts'
-import type { ServiceRoutes } from '../../adapters/http/app.ts'
 import { type OpenNode, openNode } from '../../node/node.ts'
+import { defineService } from '../../service/define-service.ts'
+import type { ServiceNode } from '../../service/service-node.ts'
 
 const schema = z
   .object({
@@ -35,7 +36,7 @@ const machine = defineMachine({
   reducers: { configure },
 })
 
-const routes: ServiceRoutes<typeof machine> = async (_, node) => {
+const setup = async (node: ServiceNode<typeof machine>) => {
   node.shareConfig({
     schema,
     select: (state) => state.config,
@@ -74,10 +75,11 @@ class Group {
     if (file) this.#maps.set(nodeid, new MemoryMap(addPrefix({ 'http.deadlineMs': '60000', ...file })))
     const log = pino({}, { write: (line) => void this.lines.push(`${nodeid}: ${JSON.parse(line).msg}`) })
     const options = { group: 'sizes', prefix: 'q.', voters: nodeids, insecure: true, log }
-    const node = await openNode(
-      { machine: version, routes },
-      { ...options, transport: this.network.node(nodeid), map: this.map(nodeid) },
-    )
+    const node = await openNode(defineService({ machine: version, setup }), {
+      ...options,
+      transport: this.network.node(nodeid),
+      map: this.map(nodeid),
+    })
     this.#nodes.set(nodeid, node)
     await node.replica.ready()
   }
@@ -94,10 +96,11 @@ class Group {
     for (const nodeid of hosts) this.map(nodeid).change(addPrefix(file), 'reload')
   }
 
-  async ask(nodeid: number, method: 'GET' | 'PUT' | 'DELETE', name: string, value?: unknown) {
-    const request = { method, url: `/settings/${name}`, ...(value !== undefined && { payload: { value } }) }
-    const response = await this.node(nodeid).app.inject(request)
-    return { status: response.statusCode, ...response.json<Setting & { error?: { message: string } }>() }
+  async ask(nodeid: number, action: 'get' | 'set' | 'unset', name: string, value?: unknown) {
+    const url = action === 'get' ? '/queries/admin/setting' : `/commands/admin/${action}Setting`
+    const response = await this.node(nodeid).app.inject({ method: 'POST', url, payload: { name, value } })
+    const { result, error } = response.json<{ result: Setting; error?: { message: string } }>()
+    return { status: response.statusCode, ...result, error }
   }
 
   /** Waits until these nodes have the values in their states, and have written them into their maps. */
@@ -128,7 +131,7 @@ test('a new group takes the values of the file, and each node writes all values 
   await using group = await Group.open({ low: '5', isOpen: 'yes' })
   await group.holds({ low: 5, high: 100, mode: 'a', isOpen: true })
   await until(() => group.node(1).service.settings.get('low').source === 'file')
-  const { change, ...setting } = await group.ask(1, 'GET', 'low')
+  const { change, ...setting } = await group.ask(1, 'get', 'low')
   const described = { name: 'low', key: 'q.low', description: 'Lowest size', type: 'integer', default: 1 }
   equal(setting, {
     status: 200,
@@ -148,7 +151,7 @@ test('a change on any node is one command, and changes of different settings at 
   await group.holds({ low: 1 })
   group.map(2).change({ 'q.low': 7 })
   group.map(3).change({ 'q.high': '70' })
-  is((await group.ask(1, 'PUT', 'mode', 'b')).source, 'command')
+  is((await group.ask(1, 'set', 'mode', 'b')).source, 'command')
   await group.holds({ low: 7, high: 70, mode: 'b' })
   for (const nodeid of nodeids) await group.logs(new RegExp(`^${nodeid}: .* low of the group .* from 1 to 7`))
   group.map(1).change({ 'q.low': undefined })
@@ -160,8 +163,8 @@ test('no start brings back an old value, not even after `unset`', async () => {
   const file = { low: '5', high: '50' }
   await using group = await Group.open(file)
   await group.holds({ low: 5, high: 50 })
-  await group.ask(2, 'PUT', 'low', 6)
-  is((await group.ask(2, 'DELETE', 'high')).source, 'default')
+  await group.ask(2, 'set', 'low', 6)
+  is((await group.ask(2, 'unset', 'high')).source, 'default')
   for (const nodeid of nodeids) {
     await group.node(nodeid).close()
     await group.start(nodeid, file)
@@ -170,7 +173,7 @@ test('no start brings back an old value, not even after `unset`', async () => {
   await group.logs(/^3: This node has started with low = '5', but the group keeps 6/)
   // The service is stopped while the group changes the value. Its map keeps the value that it wrote last.
   await group.node(3).close()
-  await group.ask(1, 'PUT', 'low', 8)
+  await group.ask(1, 'set', 'low', 8)
   await group.start(3)
   await group.holds({ low: 8 })
   // Corosync restarts while the service runs.
@@ -192,7 +195,7 @@ test('a node that waits for a new group offers the values of its last start', as
 test('a reload changes only what has changed in the file, also after a restart of the service', async () => {
   await using group = await Group.open({ low: '5', high: '50' })
   await group.holds({ low: 5, high: 50 })
-  await group.ask(1, 'PUT', 'low', 6)
+  await group.ask(1, 'set', 'low', 6)
   // This node has a file of its own, which the group has never used.
   await group.node(3).close()
   await group.start(3, { low: '4' })
@@ -208,11 +211,11 @@ test('a reload changes only what has changed in the file, also after a restart o
 
 test('a file that was made equal to the group does not bring its value back later', async () => {
   await using group = await Group.open({ mode: 'a' })
-  await group.ask(1, 'PUT', 'mode', 'b')
+  await group.ask(1, 'set', 'mode', 'b')
   await group.holds({ mode: 'b' })
   group.reload({ mode: 'b' })
   await group.holds({ mode: 'b' })
-  await group.ask(1, 'PUT', 'mode', 'c')
+  await group.ask(1, 'set', 'mode', 'c')
   await group.holds({ mode: 'c' })
   group.reload({ mode: 'b', low: '2' })
   await group.holds({ low: 2, mode: 'c' })
@@ -223,7 +226,7 @@ test('a node that has missed a reload does not repeat it later', async () => {
   await group.holds({ low: 5 })
   group.reload({ low: '6' }, [1])
   await group.holds({ low: 6 })
-  await group.ask(2, 'PUT', 'low', 7)
+  await group.ask(2, 'set', 'low', 7)
   await group.holds({ low: 7 })
   group.reload({ low: '6', high: '60' }, [3])
   await group.holds({ high: 60, low: 7 })
@@ -236,12 +239,19 @@ test('a change without a majority is reported and dropped, but settings of the n
   group.map(3).change({ 'q.low': 9 })
   await group.logs(/^3: The change of low to 9 is dropped/)
   await group.holds({ low: 1 }, [3])
-  is((await group.ask(3, 'PUT', 'low', 9)).status, 503)
-  is((await group.ask(3, 'PUT', 'timeouts.snapshotMs', 200_000)).value, 200_000)
-  is((await group.ask(3, 'GET', 'low?stale=true')).value, 1)
+  is((await group.ask(3, 'set', 'low', 9)).status, 503)
+  is((await group.ask(3, 'set', 'timeouts.snapshotMs', 200_000)).value, 200_000)
+  is(
+    (
+      await group
+        .node(3)
+        .app.inject({ method: 'POST', url: '/queries/admin/setting?stale=true', payload: { name: 'low' } })
+    ).json().result.value,
+    1,
+  )
   group.network.heal()
   await group.node(3).replica.ready()
-  await group.ask(3, 'PUT', 'high', 50)
+  await group.ask(3, 'set', 'high', 50)
   equal(group.node(3).replica.state.changes, [{ high: 50 }])
 })
 
@@ -259,7 +269,7 @@ test('a refused value stays in the map with its reason, until the setting is cha
     group.node(1).service.status.problems.map(({ code, node }) => `${code} ${node}`)
   await until(() => problems().includes('setting-rejected 2'))
   match(`${rejection('low')}`, /^q\.low is 500: low must be/)
-  await group.ask(1, 'DELETE', 'low')
+  await group.ask(1, 'unset', 'low')
   await group.holds({ low: 1 })
   is(rejection('low'), null)
   is.not(rejection('isOpen'), null)
@@ -272,7 +282,7 @@ test('a refused value stays in the map with its reason, until the setting is cha
 
 test('a limit of the replica that is not a setting cannot be changed', async () => {
   await using group = await Group.open()
-  is((await group.ask(2, 'PUT', 'limits.batchCommandsMax', 3)).status, 404)
+  is((await group.ask(2, 'set', 'limits.batchCommandsMax', 3)).status, 404)
   group.map(2).change({ 'q.limits.batchCommandsMax': 3, 'q.limits.openCommandsMax': 300 })
   await group.logs(/^2: .*q\.limits\.batchCommandsMax .*no such setting/)
   const limits = () => group.node(2).replica.bounds.limits
@@ -282,16 +292,16 @@ test('a limit of the replica that is not a setting cannot be changed', async () 
 
 test('requests change the settings of one node, and bad ones change nothing', async () => {
   await using group = await Group.open()
-  const { value, source, node } = await group.ask(2, 'PUT', 'limits.openCommandsMax', '300')
+  const { value, source, node } = await group.ask(2, 'set', 'limits.openCommandsMax', '300')
   equal([value, source, node], [300, 'map', 2])
   equal(
     nodeids.map((nodeid) => group.node(nodeid).replica.bounds.limits.openCommandsMax),
     [16_384, 300, 16_384],
   )
-  is((await group.ask(2, 'DELETE', 'limits.openCommandsMax')).value, 16_384)
-  is((await group.ask(2, 'PUT', 'tags.disk', 'ssd')).value, 'ssd')
+  is((await group.ask(2, 'unset', 'limits.openCommandsMax')).value, 16_384)
+  is((await group.ask(2, 'set', 'tags.disk', 'ssd')).value, 'ssd')
   await group.logs(/^2: The setting tags.disk of this node has changed from nothing to 'ssd'/)
-  is((await group.ask(2, 'DELETE', 'tags.disk')).value, null)
+  is((await group.ask(2, 'unset', 'tags.disk')).value, null)
   for (const [name, given, status, message] of [
     ['lov', 1, 404, /Did you mean low/],
     ['deadlineMs', 1, 404, /Did you mean http.deadlineMs/],
@@ -304,7 +314,7 @@ test('requests change the settings of one node, and bad ones change nothing', as
     ['tags.*', 'ssd', 400, /Replace the end/],
     ['tags.0', 'ssd', 400, /Replace the end/],
   ] as const) {
-    const response = await group.ask(2, 'PUT', name, given)
+    const response = await group.ask(2, 'set', name, given)
     is(response.status, status, name)
     match(`${response.error?.message}`, message)
   }
@@ -314,7 +324,7 @@ test('requests change the settings of one node, and bad ones change nothing', as
 
 test('an upgraded node shows the values of the group, and writes them back after the switch', async () => {
   await using group = await Group.open()
-  await group.ask(1, 'PUT', 'low', 6)
+  await group.ask(1, 'set', 'low', 6)
   const next = defineMachine({
     name: 'sizes',
     version: 2,
@@ -337,12 +347,17 @@ test('a node does not start with a schema that cannot describe settings', async 
     [{ sizes: z.array(z.int()).default([]) }, /'sizes' must be a number/],
     [{ low: z.int().default(1) }, /'low' is declared twice/],
   ] as const) {
-    const faulty: typeof routes = async (app, node) => {
-      await routes(app, node)
+    const faulty: typeof setup = async (node) => {
+      await setup(node)
       await node.trackConfig(z.object(shape))
     }
     const transport = new MemoryNetwork({ nodes: [1] }).node(1)
-    const opening = openNode({ machine, routes: faulty }, { group: 'g', voters: [1], transport, log: null })
+    const opening = openNode(defineService({ machine, setup: faulty }), {
+      group: 'g',
+      voters: [1],
+      transport,
+      log: null,
+    })
     match(await opening.then(({ close }) => close().then(() => 'opened'), String), message)
   }
 })

@@ -12,10 +12,12 @@ import {
 import { QuorateError } from '@quorate/core'
 import leven from 'leven'
 import type { z } from 'zod'
-import { RequestError } from '../../adapters/http/failures.ts'
-import type { FoundProblem } from '../status/problems.ts'
+import { RequestError } from '../../errors.ts'
+import type { FoundProblem } from '../../service/reports.ts'
+import type { GroupValues, SettingsOwner } from '../../service/service-node.ts'
 import { findConflict, formatValue, isNumber, listFields, type Values } from './fields.ts'
-import { GroupSection, type GroupValues } from './group-section.ts'
+import { GroupSection } from './group-section.ts'
+import type { KeyFollower } from './local-map.ts'
 import { NodeSection } from './node-section.ts'
 import { boundKinds, describeBounds, onlySettings } from './replica.ts'
 import type { Section, SettingsHost } from './section.ts'
@@ -24,7 +26,10 @@ import { withUnits } from './units.ts'
 /** Each `prefix` starts the names of the settings, as in `locks.`. It is empty, or ends with a dot. */
 export class Settings {
   readonly #host: SettingsHost
-  readonly #sections: Section[] = []
+  /** All sections, each with its owner unless the server has declared it. */
+  readonly #owners = new Map<Section, SettingsOwner | undefined>()
+  /** The sections of the group that have missed changes of the map, because their versions did not run yet. */
+  readonly #waiting = new Set<GroupSection>()
   /** The configurations behind the settings of this node. */
   readonly #configs: { close(): Promise<void> }[] = []
   #recorded: readonly ConfigProblem[] = []
@@ -32,6 +37,11 @@ export class Settings {
 
   constructor(host: SettingsHost) {
     this.#host = host
+  }
+
+  /** The sections that are in force. */
+  get #sections(): Section[] {
+    return [...this.#owners].flatMap(([section, owner]) => (owner?.isRunning === false ? [] : section))
   }
 
   /** Keys of this node's map whose values are not used, with the reasons. */
@@ -63,6 +73,7 @@ export class Settings {
   async addForNode<Schema extends z.ZodObject>(
     prefix: string,
     schema: Schema,
+    owner?: SettingsOwner,
   ): Promise<LiveConfig<z.output<Schema>>> {
     const { map } = this.#host
     // This explains a faulty schema better than `liveConfig` would.
@@ -81,7 +92,7 @@ export class Settings {
       findConflict: (property, value) => findConflict(schema, { ...config.value, [property]: value }),
       subscribe: (listener) => config.on('change', listener),
     })
-    this.#add(section)
+    this.#add(section, owner)
     return config as LiveConfig<z.output<Schema>>
   }
 
@@ -116,11 +127,10 @@ export class Settings {
   }
 
   /** Declares settings of the group. @throws {TypeError} the schema cannot describe settings, or the node has started */
-  addForGroup(prefix: string, schema: z.ZodObject, values: GroupValues): GroupSection {
-    if (this.#hasStarted)
-      throw new TypeError('Declare settings of the group while the routes are added, not later')
+  addForGroup(prefix: string, schema: z.ZodObject, values: GroupValues, owner?: SettingsOwner): GroupSection {
+    if (this.#hasStarted) throw new TypeError('Declare settings of the group in setup, not later')
     const section = new GroupSection(this.#host, prefix, schema, values)
-    this.#add(section)
+    this.#add(section, owner)
     return section
   }
 
@@ -148,7 +158,21 @@ export class Settings {
   start(): void {
     this.#hasStarted = true
     const check = (): void => this.#recordRejections()
-    this.#host.map.follow([...this.#groupSections, { keys: [], started: check, changed: check }])
+    const followers = [...this.#owners.keys()]
+      .filter((section) => section instanceof GroupSection)
+      .map(
+        (section): KeyFollower => ({
+          keys: section.keys,
+          started: () => (this.#sections.includes(section) ? section.started() : this.#waiting.add(section)),
+          changed: (keys, source) => this.#sections.includes(section) && section.changed(keys, source),
+        }),
+      )
+    this.#host.map.follow([...followers, { keys: [], started: check, changed: check }])
+  }
+
+  /** Starts the sections of the versions to which the group has switched. */
+  followSwitch(): void {
+    for (const section of this.#groupSections) if (this.#waiting.delete(section)) section.started()
   }
 
   /** Returns all settings as far as this node knows them, sorted by name. */
@@ -186,12 +210,15 @@ export class Settings {
   }
 
   async close(): Promise<void> {
-    for (const each of [...this.#sections, ...this.#configs]) await each.close()
+    for (const each of [...this.#owners.keys(), ...this.#configs]) await each.close()
   }
 
-  #add(section: Section): void {
-    const twice = section.list().find(({ name }) => this.#sections.some((other) => other.find(name)))
-    this.#sections.push(section)
+  #add(section: Section, owner?: SettingsOwner): void {
+    // Other parts have other prefixes, and other versions never run at the same time.
+    const rivals = [...this.#owners].filter(([, other]) => other === undefined || other === owner)
+    const twice = section.list().find(({ name }) => rivals.some(([other]) => other.find(name)))
+    this.#owners.set(section, owner)
+    owner?.defer(() => this.#owners.delete(section) && section.close())
     if (twice !== undefined)
       throw new TypeError(`The setting '${twice.name}' is declared twice. Rename one of them`)
   }
@@ -203,8 +230,7 @@ export class Settings {
     const meant = names.filter(
       (each) => name.endsWith(`.${each}`) || each.endsWith(`.${name}`) || leven(name, each) <= 3,
     )
-    const hint =
-      meant.length > 0 ? `Did you mean ${meant.join(' or ')}?` : 'See "quorate config ls", or GET /settings'
+    const hint = meant.length > 0 ? `Did you mean ${meant.join(' or ')}?` : 'See "quorate config ls"'
     throw new RequestError(404, 'not-found', `There is no setting ${formatValue(name)}. ${hint}`)
   }
 

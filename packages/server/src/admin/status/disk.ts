@@ -2,8 +2,8 @@
 
 import { statfs } from 'node:fs/promises'
 import { formatBytes } from '@quorate/client/base'
+import type { FoundProblem } from '../../service/reports.ts'
 import type { ServiceNode } from '../../service/service-node.ts'
-import type { FoundProblem } from './problems.ts'
 
 /** A disk is nearly full if less than this share is free. A new snapshot needs as much room as the old one. */
 const freeShareMin = 0.1

@@ -14,7 +14,7 @@ test('a node that joins the majority lists the problems of the group immediately
   group.network.heal()
   await joined
   await replica.barrier()
-  match((await app.inject('/status')).body, '"code":"used"')
+  match((await app.inject('/queries/admin/status')).body, '"code":"used"')
 })
 
 test.run()

@@ -4,7 +4,9 @@ import { hostname } from 'node:os'
 import type { Identity, Problem, Status } from '@quorate/client'
 import type { ConfiguredNode } from '@quorate/cmap-config'
 import { type DrainEnd, describeRing, type Machine, type Replica, type Transport } from '@quorate/core'
-import { type EventFeed, eventText } from '../../dispatch/event-streams.ts'
+import type { WatchCall } from '../../service/call.ts'
+import type { Feed } from '../../service/operation.ts'
+import type { NewEvent } from '../../service/reports.ts'
 import { findDrain } from '../members/drains.ts'
 import { Load } from './load.ts'
 import { Problems } from './problems.ts'
@@ -19,7 +21,7 @@ import {
   sumUp,
   worstFirst,
 } from './standing.ts'
-import type { NewEvent, Timeline } from './timeline.ts'
+import type { Timeline } from './timeline.ts'
 import { findUrl, recordUrl } from './urls.ts'
 import { followWarnings } from './warnings.ts'
 
@@ -55,8 +57,8 @@ export class GroupStatus {
   readonly #applied: number[] = []
   /** Functions that notify the event streams of a new status. */
   readonly #subscribers = new Set<() => void>()
-  /** The current status as an event, which streams share. The key stands for the prefixes of an identity. */
-  readonly #events = new Map<string, string>()
+  /** The current status, which streams share. The key stands for the prefixes of an identity. */
+  readonly #shared = new Map<string, Status>()
   readonly #timeline: Timeline
   readonly #blocked = new BlockedNodes()
   readonly #slowness = new Slowness()
@@ -185,24 +187,22 @@ export class GroupStatus {
     return this.url === null ? this.#reports.urls : [this.url, ...this.#reports.urls]
   }
 
-  /** Returns the events of one stream: the status immediately, and then each second. */
-  follow(identity: Identity, wake: () => void): EventFeed {
+  /** Returns the feed of one watch: the status immediately, and then each second. */
+  follow(call: WatchCall): Feed<Status> {
     let isNew = true
     const notify = (): void => {
       isNew = true
-      wake()
+      call.wake()
     }
     this.#subscribers.add(notify)
-    return {
-      next: () => {
-        if (!isNew) return ''
-        isNew = false
-        const key = JSON.stringify(identity.prefixes)
-        const text = this.#events.get(key) ?? eventText('status', this.showTo(identity))
-        this.#events.set(key, text)
-        return text
-      },
-      close: () => void this.#subscribers.delete(notify),
+    call.defer(() => this.#subscribers.delete(notify))
+    return () => {
+      if (!isNew) return []
+      isNew = false
+      const key = JSON.stringify(call.identity.prefixes)
+      const status = this.#shared.get(key) ?? Object.freeze(this.showTo(call.identity))
+      this.#shared.set(key, status)
+      return [status]
     }
   }
 
@@ -219,7 +219,7 @@ export class GroupStatus {
     this.problems.check(this.#replica.status)
     if (this.#staleTicks > 0) this.#staleTicks -= 1
     this.#reports.send()
-    this.#events.clear()
+    this.#shared.clear()
     const status = this.show({ prefixes: null })
     this.problems.recordChanges(status)
     this.#blocked.check(this.#replica.status, status.nodes)

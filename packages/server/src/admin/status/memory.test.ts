@@ -3,6 +3,7 @@ import { test } from 'uvu'
 import { is, match } from 'uvu/assert'
 import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { openNode } from '../../node/node.ts'
+import { defineService } from '../../service/define-service.ts'
 
 const machine = defineMachine({
   name: 'text',
@@ -18,10 +19,13 @@ const machine = defineMachine({
 test('a problem precedes the rejections, and a higher limit ends them', async () => {
   const transport = new MemoryNetwork({ nodes: [1] }).node(1)
   const bounds = { limits: { stateBytesMax: 100_000 } }
-  const { replica, service, close } = await openNode(
-    { machine, routes: async () => {} },
-    { group: 'text', transport, voters: [1], bounds, log: null },
-  )
+  const { replica, service, close } = await openNode(defineService({ machine }), {
+    group: 'text',
+    transport,
+    voters: [1],
+    bounds,
+    log: null,
+  })
   const expectMetric = async (text: string): Promise<void> => {
     await waitUntil(async () => (await service.metrics.metrics()).includes(text))
     match(await service.metrics.metrics(), text)

@@ -2,9 +2,9 @@
 
 import { formatBytes } from '@quorate/client/base'
 import { type StateMemory, userShare } from '@quorate/core'
-import type { ServiceNode } from '../../node/service-node.ts'
-import { addGauges } from '../monitoring/metrics.ts'
-import type { FoundProblem } from './problems.ts'
+import { addGauges } from '../../service/metrics.ts'
+import type { FoundProblem } from '../../service/reports.ts'
+import type { ServiceNode } from '../../service/service-node.ts'
 
 /** The warning starts at this part of the limit, which is below `userShare`. */
 const nearlyFull = 0.7

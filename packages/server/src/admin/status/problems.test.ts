@@ -3,8 +3,9 @@
 import { QuorateError, type ReplicaStatus } from '@quorate/core'
 import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
+import { checkQuota, type FindProblems, type FoundProblem } from '../../service/reports.ts'
 import { findExpiring } from '../tokens/expiry.ts'
-import { checkQuota, type FindProblems, type FoundProblem, Problems } from './problems.ts'
+import { Problems } from './problems.ts'
 import { Timeline } from './timeline.ts'
 
 const failing = (name: string): FoundProblem => ({

@@ -1,51 +1,11 @@
 // The problems that services report, and the events for the start and the end of every problem.
 
 import type { Identity, Problem, Status } from '@quorate/client'
-import { formatBytes } from '@quorate/client/base'
 import { QuorateError, type ReplicaStatus } from '@quorate/core'
 import { Scope } from '../../access/prefixes.ts'
-import { describeFinding, type Finding } from './operator-messages.ts'
+import type { FindProblems, FoundProblem, ProblemOptions } from '../../service/reports.ts'
+import { describeFinding } from './operator-messages.ts'
 import { shorten, type Timeline } from './timeline.ts'
-
-/** A problem as a service reports it. */
-export interface FoundProblem extends Finding {
-  /**
-   * The thing concerned, such as `{ kind: 'jobs', name: 'backup' }`. It tells problems with the same code apart. An
-   * identity with prefixes sees a problem of the group only if it may use this name.
-   */
-  readonly subject?: { readonly kind: string; readonly name: string }
-  /** True if the node or the group does not work. `quorate status` then fails. Default: false. */
-  readonly isCritical?: boolean
-}
-
-/** Returns the current problems. Only the first ten are listed, and up to 100 others are counted. */
-export type FindProblems = () => Iterable<FoundProblem>
-
-export interface ProblemOptions {
-  /**
-   * `group` (the default): the problems follow from the replicated state, so each node finds the same ones. `node`: they
-   * concern this node, which reports them to the others.
-   */
-  readonly scope?: 'group' | 'node'
-}
-
-/**
- * Returns the problem `KIND-full` if a quota is reached, and `KIND-nearly-full` from 90 % on.
- *
- * @param title starts the message, such as `The store`
- */
-export function checkQuota(
-  kind: string,
-  title: string,
-  bytes: number,
-  bytesMax: number,
-  hint: string,
-): FoundProblem[] {
-  if (bytes < 0.9 * bytesMax) return []
-  const state = bytes < bytesMax ? 'nearly full' : 'full'
-  const message = `${title} is ${state}, with ${formatBytes(bytes)} of ${formatBytes(bytesMax)}`
-  return [{ code: `${kind}-${state.replace(' ', '-')}`, message, hint }]
-}
 
 const listedMax = 10
 

@@ -2,9 +2,10 @@
 
 import { formatBytes } from '@quorate/client/base'
 import { describeWarning, type Replica, type ReplicaEventMap } from '@quorate/core'
+import type { NewEvent } from '../../service/reports.ts'
 import type { GroupStatus } from './group-status.ts'
 import { logQuorum, nameNodes } from './operator-messages.ts'
-import type { NewEvent, Timeline } from './timeline.ts'
+import type { Timeline } from './timeline.ts'
 
 const info = (kind: string, message: string, facts: object = {}): NewEvent => ({
   kind,

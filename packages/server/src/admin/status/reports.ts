@@ -5,8 +5,8 @@ import type { NodeReport } from '@quorate/client'
 import { parseJson } from '@quorate/client/base'
 import type { Transport, View } from '@quorate/core'
 import type { Channel, Delivery, TransportEvent } from '@quorate/core/ports'
+import type { NewEvent } from '../../service/reports.ts'
 import { type Report, report, sharedEvent } from './schemas.ts'
-import type { NewEvent } from './timeline.ts'
 
 /** Time between two reports of a node, in milliseconds. */
 export const intervalMs = 1_000

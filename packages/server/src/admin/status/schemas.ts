@@ -1,4 +1,4 @@
-// The responses of /status, and the reports between nodes.
+// The status, and the reports between nodes.
 
 import { z } from 'zod'
 
@@ -138,7 +138,7 @@ export const status = z
       .object({ id: z.string(), nodeids })
       .nullable()
       .describe("Corosync's ring; `null` while Corosync is down here"),
-    first: index.describe('Oldest entry that /log still has'),
+    first: index.describe('Oldest entry that the query `log` still has'),
     nodes: z
       .array(nodeReport)
       .readonly()

@@ -6,15 +6,17 @@ import { test } from 'uvu'
 import { match, not } from 'uvu/assert'
 import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { DevGroup } from '../../node/dev-group.ts'
+import { defineService } from '../../service/define-service.ts'
 
 const machine = defineMachine({ name: 'empty', version: 1, initial: () => ({}), reducers: {} })
 
 test("settings and problems of a node need an identity without prefixes, and errors an operator's", async () => {
   const createMap = () => new MemoryMap({ 'q.http.deadlineMs': 654_321, 'q.http.pollsPerClientMax': 'wrong' })
-  await using group = await DevGroup.open(
-    { machine, routes: () => {}, prefixKinds: ['keys'] },
-    { log: null, optionsOf: () => ({ map: createMap() }), prefix: 'q.' },
-  )
+  await using group = await DevGroup.open(defineService({ machine, prefixKinds: ['keys'] }), {
+    log: null,
+    optionsOf: () => ({ map: createMap() }),
+    prefix: 'q.',
+  })
   const operator = await group.createToken('ann', { role: 'operator' })
   const reader = await group.createToken('bob', { role: 'reader' })
   const restricted = await group.createToken('eve', { role: 'reader', prefixes: { keys: ['a'] } })
@@ -22,15 +24,15 @@ test("settings and problems of a node need an identity without prefixes, and err
   const get = async (url: string, token: string): Promise<string> =>
     (await app.inject({ url, headers: { authorization: `Bearer ${token}` } })).payload
 
-  await waitUntil(async () => /'wrong'.*"654321"/.test(await get('/status', reader)))
-  match(await get('/status', reader), /'wrong'.*"654321"/)
-  match(await get('/status', restricted), /"nodes"/)
-  not.match(await get('/status', restricted), /wrong|"654321"/)
+  await waitUntil(async () => /'wrong'.*"654321"/.test(await get('/queries/admin/status', reader)))
+  match(await get('/queries/admin/status', reader), /'wrong'.*"654321"/)
+  match(await get('/queries/admin/status', restricted), /"nodes"/)
+  not.match(await get('/queries/admin/status', restricted), /wrong|"654321"/)
 
   service.record({ kind: 'effect', level: 'warn', message: 'No answer from https://secret' })
-  match(await get('/timeline', operator), /secret/)
-  match(await get('/timeline', reader), /"quorum"/)
-  not.match(await get('/timeline', reader), /secret/)
+  match(await get('/queries/admin/timeline', operator), /secret/)
+  match(await get('/queries/admin/timeline', reader), /"quorum"/)
+  not.match(await get('/queries/admin/timeline', reader), /secret/)
 })
 
 test.run()

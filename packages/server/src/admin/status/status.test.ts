@@ -22,7 +22,8 @@ test.after.each(({ group }) => group.close())
 
 type Node = Pick<OpenNode<typeof counter>, 'app'>
 
-const statusOf = async ({ app }: Node): Promise<Status> => (await app.inject('/status')).json()
+const statusOf = async ({ app }: Node): Promise<Status> =>
+  (await app.inject('/queries/admin/status')).json().result
 
 /** Waits until a node's status fulfils a condition, and returns it. */
 async function until(node: Node, condition: (status: Status) => boolean): Promise<Status> {
@@ -98,7 +99,7 @@ test('the load of each second is kept, and the status shows the load of the last
   const { p50, p99 } = nodes[0]?.latencyMs ?? { p50: 0, p99: 0 }
   ok(p50 > 0 && p99 >= p50)
   is(nodes[1]?.latencyMs, null)
-  const samples: Sample[] = (await app.inject('/status/history')).json()
+  const samples: Sample[] = (await app.inject('/queries/admin/load')).json().result
   ok(samples.some((sample) => sample.p50 === p50 && sample.commitsPerSecond > 0))
 })
 
@@ -106,10 +107,10 @@ test('a stream sends the status at once, and then each second, even without a ma
   group,
 }) => {
   group.network.partition([[1], [2], [3]])
-  const { body } = await fetch(`${group.url(1)}/status/events`)
+  const { body } = await fetch(`${group.url(1)}/watches/admin/status`)
   const times: number[] = []
   for await (const text of (body as ReadableStream<Uint8Array>).pipeThrough(new TextDecoderStream())) {
-    const [, data = ''] = /^event: status\ndata: (.*)\n\n$/.exec(text) ?? []
+    const [, data = ''] = /^event: item\ndata: (.*)\n\n$/.exec(text) ?? []
     times.push((JSON.parse(data) as Status).timeMs)
     if (times.length === 3) break
   }

@@ -1,16 +1,10 @@
-// The events that a node has seen. Each becomes a line in its log, and the last ones are kept for /timeline.
+// The events that a node has seen. Each becomes a line in its log, and the last ones are kept.
 
 import type { GroupEvent, Identity } from '@quorate/client'
-import type { FastifyBaseLogger } from 'fastify'
-import { type EventFeed, eventText } from '../../dispatch/event-streams.ts'
-
-/** An event before it is recorded. */
-export interface NewEvent extends Pick<GroupEvent, 'kind' | 'level' | 'message'> {
-  /** The values in the message, as JSON. Keep them small. */
-  readonly facts?: GroupEvent['facts']
-  /** An error whose stack only the log shows. */
-  readonly error?: unknown
-}
+import type { Log } from '../../overload/log-limits.ts'
+import type { WatchCall } from '../../service/call.ts'
+import type { Feed } from '../../service/operation.ts'
+import type { NewEvent } from '../../service/reports.ts'
 
 /** Events of one kind that are kept. So a job that keeps failing does not push the changes of the ring out. */
 const keptMax = 100
@@ -20,11 +14,11 @@ const rate = { eventsMax: 100, perMs: 10_000 }
 
 const messageLengthMax = 1_000
 
-/** These kinds quote errors of the service's code, which may contain secrets. Only operators see them, as in /log. */
+/** These kinds quote errors of the service's code, which may contain secrets. Only operators see them, like the log's records. */
 const operatorKinds = ['effect', 'warning']
 
 export class Timeline {
-  readonly #log: FastifyBaseLogger | null
+  readonly #log: Log | null
   readonly #byKind = new Map<string, GroupEvent[]>()
   /** Number of events in the current period of `rate`, by kind. */
   readonly #counts = new Map<string, number>()
@@ -32,7 +26,7 @@ export class Timeline {
   readonly #timer = setInterval(() => this.#endPeriod(), rate.perMs).unref()
   #lastId = 0
 
-  constructor(log: FastifyBaseLogger | null) {
+  constructor(log: Log | null) {
     this.#log = log
   }
 
@@ -50,18 +44,16 @@ export class Timeline {
       .sort((a, b) => a.id - b.id)
   }
 
-  /** Returns the events of one stream: the kept ones immediately, even if there are none, and then new ones. */
-  follow(role: Identity['role'], wake: () => void): EventFeed {
+  /** Returns the feed of one watch: the kept events immediately, even if there are none, and then new ones. */
+  follow(call: WatchCall): Feed<{ readonly isFirst: boolean; readonly events: GroupEvent[] }> {
     let seen: number | undefined
-    this.#subscribers.add(wake)
-    return {
-      next: () => {
-        if (seen === this.#lastId) return ''
-        const events = this.since(seen ?? 0, role)
-        seen = this.#lastId
-        return eventText('events', events)
-      },
-      close: () => void this.#subscribers.delete(wake),
+    this.#subscribers.add(call.wake)
+    call.defer(() => this.#subscribers.delete(call.wake))
+    return () => {
+      if (seen === this.#lastId) return []
+      const update = { isFirst: seen === undefined, events: this.since(seen ?? 0, call.identity.role) }
+      seen = this.#lastId
+      return [update]
     }
   }
 

@@ -7,6 +7,7 @@ import { test } from 'uvu'
 import { equal, is, match, not } from 'uvu/assert'
 import { patientLimits } from '../../counter.test-support.ts'
 import { DevGroup } from '../../node/dev-group.ts'
+import { defineService } from '../../service/define-service.ts'
 
 let outside = 0
 let isFixed = false
@@ -35,19 +36,19 @@ type Group = DevGroup<typeof first>
 const routes = (): void => {}
 
 const open = (): Promise<Group> =>
-  DevGroup.open({ machine: first, routes }, { log: null, limits: patientLimits })
+  DevGroup.open(defineService({ machine: first, routes }), { log: null, limits: patientLimits })
 
 /** Waits until node 3 lists a problem, or no longer lists it. */
 async function until(group: Group, code: string, isListed = true): Promise<Status> {
   for (; ; await sleep(20)) {
-    const status: Status = (await group.node(3).app.inject('/status')).json()
+    const status: Status = (await group.node(3).app.inject('/queries/admin/status')).json().result
     if (status.problems.some((each) => each.code === code) === isListed) return status
   }
 }
 
 async function restart(group: Group, nodeid: number, machine: Machine = first): Promise<void> {
   await group.crash(nodeid)
-  await group.restart(nodeid, { machine, routes })
+  await group.restart(nodeid, defineService({ machine, routes }))
   await group.node(nodeid).replica.ready()
 }
 

@@ -1,8 +1,8 @@
 // Turns the lasting warnings of a replica into problems. A line in the log alone would leave the group looking healthy.
 
 import type { Replica, ReplicaStatus, Warning } from '@quorate/core'
+import type { FoundProblem } from '../../service/reports.ts'
 import { nameNodes } from './operator-messages.ts'
-import type { FoundProblem } from './problems.ts'
 
 /** Nothing tells when a failed function works again. So it is a problem for this long, which suffices for an alert. */
 const failureMs = 3_600_000

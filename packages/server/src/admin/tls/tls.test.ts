@@ -24,8 +24,8 @@ import { certifyClient, certifyNode } from '../../adapters/tls/certificates.ts'
 import { Tls } from '../../adapters/tls/files.ts'
 import {
   type CounterGroup,
-  counter,
-  counterRoutes,
+  type counter,
+  counterService,
   openCounters,
   patientLimits,
 } from '../../counter.test-support.ts'
@@ -91,17 +91,22 @@ const send = (method: string, path: string, body?: object, token = operator): Pr
     ...(body && { body: JSON.stringify(body) }),
   })
 
-const enable = async (): Promise<string> => ((await (await send('PUT', '/tls')).json()) as { ca: string }).ca
+const enable = async (): Promise<string> =>
+  ((await (await send('POST', '/commands/admin/enableTls')).json()) as { result: { ca: string } }).result.ca
 
 async function issue(name: string, fields: object = { role: 'client' }): Promise<Pair> {
   const { publicKey, privateKey: key } = createKeys()
-  const response = await send('POST', `/identities/${name}/certificates`, { publicKey, ...fields })
-  is(response.status, 201)
-  return { cert: ((await response.json()) as Pair).cert, key }
+  const response = await send('POST', '/commands/admin/issueCertificate', {
+    identity: name,
+    publicKey,
+    ...fields,
+  })
+  is(response.status, 200)
+  return { cert: ((await response.json()) as { result: Pair }).result.cert, key }
 }
 
 const identify = (pair: Partial<Pair>, options: RequestOptions = {}) =>
-  ask(`${group.url(2)}/identity`, { ca, ...pair, ...options })
+  ask(`${group.url(2)}/queries/admin/identity`, { ca, ...pair, ...options })
 
 test.before(async () => {
   const write = (line: string): void => {
@@ -122,12 +127,18 @@ test('only an operator without restrictions manages TLS', async () => {
     [client, 403],
     [restricted, 403],
   ] as const) {
-    is((await send('PUT', '/tls', undefined, token)).status, status)
-    is((await send('DELETE', '/tls', undefined, token)).status, status)
-    is((await send('POST', '/identities/x/certificates', body, token)).status, status)
+    is((await send('POST', '/commands/admin/enableTls', undefined, token)).status, status)
+    is((await send('POST', '/commands/admin/disableTls', undefined, token)).status, status)
+    is(
+      (await send('POST', '/commands/admin/issueCertificate', { identity: 'x', ...body }, token)).status,
+      status,
+    )
   }
   match(await (await fetch(`${group.url(1)}/tls/ca`)).text(), 'no-ca')
-  match(await (await send('POST', '/identities/x/certificates', body)).text(), 'no-ca')
+  match(
+    await (await send('POST', '/commands/admin/issueCertificate', { identity: 'x', ...body })).text(),
+    'no-ca',
+  )
 })
 
 test('all nodes get a certificate and a key of their own from one authority, however often it is enabled', async () => {
@@ -150,14 +161,16 @@ test('a blank node gets a certificate when it has joined', async () => {
 test('a client certificate stands for its identity until it is revoked, which also ends its streams', async () => {
   const pair = await issue('shop')
   const nodes = new Nodes([secure(group.url(2))], { ca, ...pair, responseTimeoutMs: 60_000 })
-  const identity = resultOf(await nodes.ask(() => ({ method: 'GET', path: '/identity' })))
+  const { result: identity } = resultOf<{ result: object }>(
+    await nodes.ask(() => ({ method: 'GET', path: '/queries/admin/identity' })),
+  )
   equal(identity, { name: 'shop', role: 'client', prefixes: null, isProven: true })
-  const stream = await begin(`${group.url(2)}/changes`, { ca, ...pair })
+  const stream = await begin(`${group.url(2)}/watches/changes`, { ca, ...pair })
   const ended = text(stream).catch(({ code }) => code)
-  await send('DELETE', '/identities/shop')
+  await send('POST', '/commands/admin/revoke', { identity: 'shop' })
   equal([stream.statusCode, await ended], [200, 'ECONNRESET'])
   // This request uses the connection that was opened before the revocation.
-  is((await nodes.ask(() => ({ method: 'GET', path: '/identity' }))).status, 401)
+  is((await nodes.ask(() => ({ method: 'GET', path: '/queries/admin/identity' }))).status, 401)
   nodes.close()
 })
 
@@ -189,7 +202,11 @@ test('a foreign web page cannot use the certificate that a browser sends by itse
 test('only a public key of P-256 is certified', async () => {
   const other = generateKeyPairSync('ed25519').publicKey.export({ type: 'spki', format: 'pem' })
   for (const publicKey of [createKeys().privateKey, other, '-----BEGIN PUBLIC KEY-----\nx', '']) {
-    const response = await send('POST', '/identities/odd/certificates', { publicKey, role: 'client' })
+    const response = await send('POST', '/commands/admin/issueCertificate', {
+      identity: 'odd',
+      publicKey,
+      role: 'client',
+    })
     is(response.status, 400)
     not.match(await response.text(), 'PRIVATE')
   }
@@ -198,21 +215,22 @@ test('only a public key of P-256 is certified', async () => {
 test('no answer and no line of the log contains a private key, a token or its hash', async () => {
   const { app, replica } = group.node(1)
   const [, ...lines] = (findCa(replica) as Pair).key.trim().split('\n')
-  const paths = Object.entries(app.swagger().paths ?? {}).flatMap(([path, { get }]) =>
-    get && !/events$|^\/(changes|backup)$/.test(path) ? [path] : [],
+  const paths = Object.keys(app.swagger().paths ?? {}).filter(
+    (path) => !/^\/(watches|commands|backup)/.test(path),
   )
   const texts = [logged]
   for (const path of paths)
-    for (let index = 1; index <= (path.includes('{index}') ? replica.history.last : 1); index++)
-      texts.push(await (await send('GET', path.replace(/\{\w+\}/, `${index}`))).text())
-  ok(paths.includes('/log') && logged.includes('PUT /tls'))
+    texts.push(await (await send(path.startsWith('/queries') ? 'POST' : 'GET', path)).text())
+  for (let index = 1; index <= replica.history.last; index++)
+    texts.push(await (await send('POST', '/queries/admin/logState', { index })).text())
+  ok(paths.includes('/queries/admin/log') && logged.includes('enableTls'))
   for (const secret of ['PRIVATE KEY', ...lines, operator, hashToken(operator)])
     not.match(texts.join(), secret)
 })
 
 test('after the authority is replaced, clients need its new certificate, and keep their own', async () => {
   const [old, pair] = [ca, await issue('lasting')]
-  is((await send('DELETE', '/tls')).status, 204)
+  is((await send('POST', '/commands/admin/disableTls')).status, 200)
   is(await lookAt(group.url(1), old), 'EPROTO')
   ca = await enable()
   await untilSecure(group.url(2), ca)
@@ -239,10 +257,12 @@ async function open(options: Partial<NodeOptions> = {}, host?: string) {
     voters: [1],
     log: null,
   }
-  const node = await openNode(
-    { machine: counter, routes: counterRoutes },
-    { ...defaults, limits: patientLimits, addresses: [second], ...options },
-  )
+  const node = await openNode(counterService, {
+    ...defaults,
+    limits: patientLimits,
+    addresses: [second],
+    ...options,
+  })
   opened.push(node)
   const port = Number(new URL(await node.listen(0, host)).port)
   const send = (method: string, path: string): Promise<Response> =>
@@ -256,7 +276,8 @@ async function open(options: Partial<NodeOptions> = {}, host?: string) {
     async enable(): Promise<{ ca: string; url: string | null; error?: { message: string } }> {
       await node.replica.ready()
       await node.service.identities.addToken('root', 'secret', { role: 'operator' })
-      return (await send('PUT', '/tls')).json() as never
+      const body = JSON.parse(await (await send('POST', '/commands/admin/enableTls')).text())
+      return body.result ?? body
     },
   }
 }
@@ -264,11 +285,12 @@ async function open(options: Partial<NodeOptions> = {}, host?: string) {
 alone('it opens with TLS, is advertised, and closes again', async () => {
   const { enable, outer, send } = await open()
   const advertised = async (): Promise<unknown> =>
-    ((await (await send('GET', '/status')).json()) as { nodes: { url: unknown }[] }).nodes[0]?.url
+    ((await (await send('GET', '/queries/admin/status')).json()) as { result: { nodes: { url: unknown }[] } })
+      .result.nodes[0]?.url
   is(await lookAt(outer, ''), 'ECONNREFUSED')
   const { ca, url } = await enable()
   equal([url, await advertised(), typeof (await lookAt(outer, ca))], [outer, outer, 'object'])
-  await send('DELETE', '/tls')
+  await send('POST', '/commands/admin/disableTls')
   equal([await advertised(), await lookAt(outer, ca)], [null, 'ECONNREFUSED'])
 })
 
@@ -281,7 +303,8 @@ alone('it stays closed if the operator has chosen its address, or if it needs no
 
 alone('an insecure node lets nobody enable TLS without a token', async () => {
   const { send } = await open({ insecure: true })
-  for (const method of ['PUT', 'DELETE']) match(await (await send(method, '/tls')).text(), 'identity-needed')
+  for (const name of ['enableTls', 'disableTls'])
+    match(await (await send('POST', `/commands/admin/${name}`)).text(), 'identity-needed')
 })
 
 alone(
@@ -306,11 +329,11 @@ alone("a node with the operator's own certificate keeps it, and accepts client c
   is((await enable()).url, outer)
   const { publicKey, privateKey: key } = createKeys()
   const headers = { authorization: 'Bearer secret' }
-  const body = { publicKey, role: 'reader' }
+  const body = { identity: 'ann', publicKey, role: 'reader' }
   const { cert } = (
-    await node.app.inject({ method: 'POST', url: '/identities/ann/certificates', headers, body })
-  ).json()
-  match((await ask(`${own}/identity`, { ca, cert, key }))[1], '"name":"ann"')
+    await node.app.inject({ method: 'POST', url: '/commands/admin/issueCertificate', headers, body })
+  ).json().result
+  match((await ask(`${own}/queries/admin/identity`, { ca, cert, key }))[1], '"name":"ann"')
 })
 
 alone(

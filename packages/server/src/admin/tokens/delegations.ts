@@ -1,16 +1,12 @@
 // Delegations: short-lived tokens with which a command that root has started on the operator's socket continues at the
 // other nodes. Root creates one with the permissions that the command needs. Its holder can only renew and delete it.
 
-import type { FastifyRequest } from 'fastify'
 import { z } from 'zod'
-import { readToken, usesOperatorSocket } from '../../access/admission.ts'
-import { allow } from '../../access/rules.ts'
-import { hashToken } from '../../access/tokens.ts'
-import { RequestError } from '../../adapters/http/failures.ts'
-import { failures, nothing, type Routes, strict } from '../../adapters/http/schemas.ts'
 import { findCa } from '../../adapters/tls/ca.ts'
-import type { Endpoint } from '../../adapters/tls/endpoint.ts'
-import type { ServiceNode } from '../../service/service-node.ts'
+import { RequestError } from '../../errors.ts'
+import type { Call } from '../../service/call.ts'
+import { strict } from '../../service/schemas.ts'
+import { define } from '../define.ts'
 import { credentialFields, readPermissions, sha256 } from './operations.ts'
 
 /** The TTL of a delegation. It is longer than any difference of clocks that the nodes accept without a warning. */
@@ -29,12 +25,11 @@ const delegation = z
     hasPeers: z.boolean().describe('Whether the group has other nodes'),
     ttlMs: z.number().describe('The token expires after this time, unless the request is repeated'),
   })
-  .meta({ title: 'Delegation', description: 'The response of PUT /delegations/:sha256' })
+  .meta({ title: 'Delegation', description: 'Where a delegation can be used' })
 
 /** @throws {RequestError} `forbidden` */
-function checkHolder(request: FastifyRequest, hash: string): void {
-  if (usesOperatorSocket(request) || hashToken(readToken(request.headers.authorization) ?? '') === hash)
-    return
+function checkHolder({ address, credential }: Call, hash: string): void {
+  if (address === 'socket' || credential === hash) return
   throw new RequestError(
     403,
     'forbidden',
@@ -42,49 +37,39 @@ function checkHolder(request: FastifyRequest, hash: string): void {
   )
 }
 
-export function delegationRoutes(
-  app: Routes,
-  node: ServiceNode,
-  endpoint: Endpoint,
-  prefixKinds: readonly string[],
-): void {
-  const params = strict({ sha256 })
-  const { role, prefixes } = credentialFields(prefixKinds)
+const rule = { role: 'reader', names: 'scoped', idempotent: true } as const
 
-  app.put(
-    '/delegations/:sha256',
-    {
-      schema: {
-        summary: "Creates a short-lived token through the operator's socket, or lets its holder renew it",
-        params,
-        body: strict({ role, prefixes }),
-        response: { 200: delegation, ...failures },
-      },
-      ...allow('reader', 'nameless'),
-      audit: ['role', 'prefixes'],
-    },
-    async (request) => {
-      checkHolder(request, request.params.sha256)
+export const delegationCommands = (prefixKinds: readonly string[]) => ({
+  delegate: define.command({
+    ...rule,
+    summary: "Creates a short-lived token through the operator's socket, or lets its holder renew it",
+    audit: ['role', 'prefixes'],
+    input: strict({ sha256, ...credentialFields(prefixKinds) }).omit({ ttlMs: true }),
+    result: delegation,
+    async run({ sha256, ...fields }, call) {
+      checkHolder(call, sha256)
+      const {
+        node,
+        context: { endpoint },
+      } = call
       const { nodes } = node.status
       const urls = nodes.flatMap(({ url }) => (url?.startsWith('https:') ? url : []))
-      const permissions = usesOperatorSocket(request) ? readPermissions('', request.body) : null
-      if (urls.length > 0)
-        await node.identities.delegate(request.params.sha256, permissions, Date.now() + ttlMs)
+      const permissions = call.address === 'socket' ? readPermissions('', fields) : null
+      if (urls.length > 0) await node.identities.delegate(sha256, permissions, Date.now() + ttlMs)
       const ca = endpoint.hasOwnCertificate ? null : (findCa(node.replica)?.cert ?? null)
       return { urls, ownUrl: endpoint.advertisedUrl, ca, hasPeers: nodes.length > 1, ttlMs }
     },
-  )
+  }),
 
-  app.delete(
-    '/delegations/:sha256',
-    {
-      schema: { summary: 'Revokes a delegation', params, response: { 204: nothing, ...failures } },
-      config: { ...allow('reader', 'nameless').config, survivesCredential: true },
+  endDelegation: define.command({
+    ...rule,
+    summary: 'Revokes a delegation',
+    survivesCredential: true,
+    input: strict({ sha256 }),
+    result: z.void(),
+    run({ sha256 }, call) {
+      checkHolder(call, sha256)
+      return call.node.identities.endDelegation(sha256)
     },
-    async (request, reply) => {
-      checkHolder(request, request.params.sha256)
-      await node.identities.endDelegation(request.params.sha256)
-      return reply.code(204).send()
-    },
-  )
-}
+  }),
+})

@@ -3,8 +3,8 @@
 import { X509Certificate } from 'node:crypto'
 import type { IdentityInfo } from '@quorate/client'
 import type { Endpoint } from '../../adapters/tls/endpoint.ts'
+import type { FoundProblem } from '../../service/reports.ts'
 import type { ServiceNode } from '../../service/service-node.ts'
-import type { FoundProblem } from '../status/problems.ts'
 
 const dayMs = 86_400_000
 

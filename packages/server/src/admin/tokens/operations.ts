@@ -1,16 +1,17 @@
-// The routes with which operators manage identities. A client makes its token itself, and sends only the hash. So the
+// The operations with which operators manage identities. A client makes its token itself, and sends only the hash. So the
 // token never crosses the network here, and a request can be repeated safely.
 
 import type { Permissions } from '@quorate/client'
 import { z } from 'zod'
-import { anybody, checkProven, operator, usesOperatorSocket } from '../../access/admission.ts'
+import { anybody, checkProven, operator } from '../../access/admission.ts'
 import { delegationPrefix } from '../../access/identities.ts'
-import { allow, identityRoles } from '../../access/rules.ts'
-import { RequestError } from '../../adapters/http/failures.ts'
-import { failures, type Routes, stale, strict } from '../../adapters/http/schemas.ts'
-import type { ServiceNode } from '../../service/service-node.ts'
+import { identityRoles } from '../../access/rules.ts'
+import { tokenPrefix } from '../../access/tokens.ts'
+import { RequestError } from '../../errors.ts'
+import { strict } from '../../service/schemas.ts'
+import { define, operatorCommand, readCurrent } from '../define.ts'
 
-// A colon is not allowed, because it ends the client's name in session ids such as `ann:backup`.
+// A colon is not allowed, because it marks the users of a service, as in `user:ann`.
 export const identityName = z
   .string()
   .regex(
@@ -51,7 +52,7 @@ export const identityInfo = z
 export const sha256 = z
   .string()
   .regex(/^[0-9a-f]{64}$/, 'must be 64 hexadecimal digits in lower case')
-  .describe('SHA-256 of the token, which must be long and random')
+  .describe(`SHA-256 of the token, which must be long and random, and start with ${tokenPrefix}`)
 
 /** A hundred years. */
 const ttlMsMax = 36_500 * 86_400_000
@@ -101,114 +102,88 @@ const pageAccess = z
     expiresAtMs: z.number().describe('Milliseconds since 1970'),
     isLocal: z.boolean().describe('Whether only this node accepts the token, because it has no majority'),
   })
-  .meta({ title: 'PageAccess', description: 'The response of POST /page-tokens' })
+  .meta({ title: 'PageAccess', description: 'Where and how long a token opens the web page' })
+
+const own = z
+  .object({
+    name: z.string(),
+    ...permissions,
+    isProven: z
+      .boolean()
+      .describe(
+        "Whether a credential or the operator's socket proves this identity. Otherwise, the client may be anybody",
+      ),
+  })
+  .meta({ title: 'Identity', description: 'An authenticated client' })
+
+export const identityQueries = {
+  identity: define.query({
+    summary: 'Returns the name and the permissions of the client',
+    role: 'reader',
+    names: 'scoped',
+    input: z.void(),
+    result: own,
+    run: (_, { identity }) => identity,
+  }),
+
+  identities: define.query({
+    summary: 'Lists all identities with their tokens and certificates. Needs a proven identity',
+    role: 'operator',
+    input: z.void(),
+    result: z.array(identityInfo),
+    run(_, call) {
+      checkProven(call.identity, 'list identities')
+      return readCurrent(call, () => call.node.identities.list())
+    },
+  }),
+}
 
 /** @param prefixKinds kinds of names to which an identity can be restricted */
-export function identityRoutes(app: Routes, node: ServiceNode, prefixKinds: readonly string[]): void {
-  const { identities } = node
-  const params = strict({ identity: identityName })
-  const own = z
-    .object({
-      name: z.string(),
-      ...permissions,
-      isProven: z
-        .boolean()
-        .describe(
-          "Whether a credential or the operator's socket proves this identity. Otherwise, the client may be anybody",
-        ),
-    })
-    .meta({ title: 'Identity', description: 'An authenticated client' })
-
-  app.get(
-    '/identity',
-    {
-      schema: {
-        summary: 'Returns the name and the permissions of the client',
-        response: { 200: own, ...failures },
-      },
-      ...allow('reader', 'nameless'),
-    },
-    ({ identity }) => identity,
-  )
-
-  app.get(
-    '/identities',
-    {
-      schema: {
-        summary: 'Lists all identities with their tokens and certificates. Needs a proven identity',
-        querystring: stale,
-        response: { 200: z.array(identityInfo), ...failures },
-      },
-      ...allow('operator', 'unrestricted'),
-    },
-    async ({ identity, query }) => {
-      checkProven(identity, 'list identities')
-      if (!query.stale) await node.barrier()
-      return identities.list()
-    },
-  )
-
-  app.post(
-    '/identities/:identity/tokens',
-    {
-      schema: {
-        summary:
-          'Adds a token to an identity, and creates the identity if it is new. Needs a proven identity',
-        params,
-        body: strict({ sha256, ...credentialFields(prefixKinds) }),
-        response: { 201: identityInfo, ...failures },
-      },
-      ...allow('operator', 'unrestricted'),
-      audit: ['role', 'prefixes', 'ttlMs'],
-    },
-    async ({ identity, params: { identity: name }, body }, reply) => {
+export const tokenCommands = (prefixKinds: readonly string[]) => ({
+  createToken: define.command({
+    ...operatorCommand,
+    summary: 'Adds a token to an identity, and creates the identity if it is new. Needs a proven identity',
+    audit: ['identity', 'role', 'prefixes', 'ttlMs'],
+    input: strict({ identity: identityName, sha256, ...credentialFields(prefixKinds) }),
+    result: identityInfo,
+    run({ identity: name, sha256, ...fields }, { identity, node }) {
       checkProven(identity, 'create tokens')
-      const expiresAtMs = body.ttlMs === undefined ? null : Date.now() + body.ttlMs
-      const credential = { kind: 'token', sha256: body.sha256, expiresAtMs } as const
-      return reply
-        .code(201)
-        .send(await identities.add(name, readPermissions(name, body), credential, identity.name))
+      const expiresAtMs = fields.ttlMs === undefined ? null : Date.now() + fields.ttlMs
+      const credential = { kind: 'token', sha256, expiresAtMs } as const
+      return node.identities.add(name, readPermissions(name, fields), credential, identity.name)
     },
-  )
+  }),
 
-  app.delete(
-    '/identities/:identity',
-    {
-      schema: {
-        summary:
-          'Revokes the tokens and certificates of an identity, and returns them. Needs a proven identity',
-        params,
-        querystring: strict({ id: z.string().max(64).optional().describe('Revokes only this credential') }),
-        response: { 200: identityInfo, ...failures },
-      },
-      config: { ...allow('operator', 'unrestricted').config, survivesCredential: true },
-    },
-    ({ identity, params, query }) => {
+  revoke: define.command({
+    ...operatorCommand,
+    summary: 'Revokes the tokens and certificates of an identity, and returns them. Needs a proven identity',
+    survivesCredential: true,
+    audit: ['identity', 'id'],
+    input: strict({
+      identity: identityName,
+      id: z.string().max(64).optional().describe('Revokes only this credential'),
+    }),
+    result: identityInfo,
+    run({ identity: name, id }, { identity, node }) {
       checkProven(identity, 'revoke tokens')
-      return identities.revoke(params.identity, query.id)
+      return node.identities.revoke(name, id)
     },
-  )
+  }),
 
-  app.post(
-    '/page-tokens',
-    {
-      schema: {
-        summary: "Adds a token for one hour to the client's own identity. Needs a proven identity",
-        body: strict({ sha256 }),
-        response: { 201: pageAccess, ...failures },
-      },
-      ...allow('operator', 'unrestricted'),
-    },
-    async (request, reply) => {
-      checkProven(request.identity, 'create tokens')
-      const { name, role, prefixes } = request.identity
-      const credential = { kind: 'token', ...request.body, expiresAtMs: Date.now() + pageTokenMs } as const
-      const { expiresAtMs } = credential
+  createPageToken: define.command({
+    ...operatorCommand,
+    summary: "Adds a token for one hour to the client's own identity. Needs a proven identity",
+    input: strict({ sha256 }),
+    result: pageAccess,
+    async run({ sha256 }, { identity, address, node }) {
+      checkProven(identity, 'create tokens')
+      const { name, role, prefixes } = identity
+      const expiresAtMs = Date.now() + pageTokenMs
       // Root needs the page most when the group is broken.
-      const isLocal = usesOperatorSocket(request) && !node.replica.status.primary
-      if (isLocal) identities.addLocally(credential.sha256, { name, role, prefixes, expiresAtMs })
-      else await identities.add(name, { role, prefixes }, credential, name)
-      return reply.code(201).send({ url: node.pageUrl, expiresAtMs, isLocal })
+      const isLocal = address === 'socket' && !node.replica.status.primary
+      if (isLocal) node.identities.addLocally(sha256, { name, role, prefixes, expiresAtMs })
+      else await node.identities.add(name, { role, prefixes }, { kind: 'token', sha256, expiresAtMs }, name)
+      return { url: node.pageUrl, expiresAtMs, isLocal }
     },
-  )
-}
+  }),
+})

@@ -1,7 +1,7 @@
 // The command `config`, for `quorate` and for the CLI of every other service.
 
 import { describeSource, type Setting } from '@quorate/client'
-import { type Nodes, type Request, resultOf } from '@quorate/client/base'
+import { connectAdmin, type Nodes } from '@quorate/client/base'
 import { CliError, type Command, plain, table, UsageError } from '../command-line/index.ts'
 import type { Shell } from './tokens.ts'
 
@@ -45,7 +45,7 @@ export function configCommands(cli: Command, shell: Shell): void {
     .option('--json', 'print the setting with its default, source and meaning as JSON')
     .action((name, { stale, json }, self) =>
       shell.withNodes(self, async (nodes) => {
-        const setting = await askSetting(nodes, name, { method: 'GET' }, `stale=${stale === true}`)
+        const setting = await getSetting(nodes, name, stale)
         await shell.out(json ? JSON.stringify(setting) : `${setting.value ?? ''}`)
         if (!json) warnOfRejection(setting)
       }),
@@ -63,7 +63,7 @@ export function configCommands(cli: Command, shell: Shell): void {
     .addHelpText('after', notes)
     .action((name, value, { json }, self) =>
       shell.withNodes(self, async (nodes) => {
-        const setting = await changeSetting(nodes, name, { method: 'PUT', body: { value } })
+        const setting = await changeSetting(nodes, name, value)
         await shell.out(json ? JSON.stringify(setting) : describeChange(setting))
       }),
     )
@@ -76,7 +76,7 @@ export function configCommands(cli: Command, shell: Shell): void {
     .addHelpText('after', notes)
     .action((name, { json }, self) =>
       shell.withNodes(self, async (nodes) => {
-        const setting = await changeSetting(nodes, name, { method: 'DELETE' })
+        const setting = await changeSetting(nodes, name, undefined)
         await shell.out(json ? JSON.stringify(setting) : describeChange(setting))
       }),
     )
@@ -89,32 +89,22 @@ export function configCommands(cli: Command, shell: Shell): void {
 }
 
 /** Returns the settings whose names start with `prefix`. @throws {ServiceError} no node responds, or it rejects */
-export async function listSettings(nodes: Nodes, prefix: string, stale = false): Promise<Setting[]> {
-  const path = `/settings?prefix=${encodeURIComponent(prefix)}&stale=${stale}`
-  return resultOf(await nodes.ask(() => ({ method: 'GET', path })))
-}
+export const listSettings = (nodes: Nodes, prefix: string, stale = false): Promise<readonly Setting[]> =>
+  connectAdmin(nodes).query.settings({ prefix }, { stale })
 
-async function askSetting(
-  nodes: Nodes,
-  name: string,
-  request: Pick<Request, 'method' | 'body'>,
-  query: string,
-): Promise<Setting> {
+async function getSetting(nodes: Nodes, name: string, stale = false): Promise<Setting> {
   if (name === '') throw new UsageError('The name is empty. "config ls" lists all settings.')
-  const path = `/settings/${encodeURIComponent(name)}?${query}`
-  return resultOf(await nodes.ask(() => ({ ...request, path })))
+  return connectAdmin(nodes).query.setting({ name }, { stale })
 }
 
 /** A change of one node's setting never fails over to another node. */
-async function changeSetting(
-  nodes: Nodes,
-  name: string,
-  request: Pick<Request, 'method' | 'body'>,
-): Promise<Setting> {
-  const { node } = await askSetting(nodes, name, { method: 'GET' }, 'stale=true')
+async function changeSetting(nodes: Nodes, name: string, value: string | undefined): Promise<Setting> {
+  const { node } = await getSetting(nodes, name, true)
   if (node !== null && nodes.all.length > 1)
     throw new UsageError(`${name} is a setting of one node. Choose that node with a single --url.`)
-  return askSetting(nodes, name, request, node === null ? '' : `node=${node}`)
+  const { submit } = connectAdmin(nodes)
+  const target = { name, node: node ?? undefined }
+  return value === undefined ? submit.unsetSetting(target) : submit.setSetting({ ...target, value })
 }
 
 function formatSettings(settings: readonly Setting[]): string {

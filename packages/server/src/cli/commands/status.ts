@@ -1,7 +1,7 @@
 // The command `status`: the group as one of its nodes sees it.
 
 import type { NodeReport, Status } from '@quorate/client'
-import { askMajority, type Nodes, resultOf } from '@quorate/client/base'
+import { askMajority, connectAdmin, type Nodes } from '@quorate/client/base'
 import { CliError, type Command, plain, table } from '../command-line/index.ts'
 import type { Shell } from './tokens.ts'
 
@@ -16,7 +16,7 @@ export function statusCommand(cli: Command, shell: Shell): void {
 /** Lets a command print the group's status, and fail if something is wrong with the group. */
 export function showStatus(command: Command, shell: Shell, textOf: (status: Status) => string): void {
   shell.addConnectionOptions(
-    command.option('--json', 'print the response of GET /status').action(({ json }, self) =>
+    command.option('--json', 'print the whole status as JSON').action(({ json }, self) =>
       shell.withNodes(self, async (nodes) => {
         const status = await askAll(nodes, shell)
         const parts = [standingText(status), textOf(status), ...problemsText(status)]
@@ -29,10 +29,10 @@ export function showStatus(command: Command, shell: Shell, textOf: (status: Stat
 
 /** Returns the status of the first node. If that has no majority, prefers the status of another node that has one. */
 async function askAll(nodes: Nodes, { problem }: Shell): Promise<Status> {
-  const first = resultOf<Status>(await nodes.ask(() => ({ method: 'GET', path: '/status' })))
+  const first = await connectAdmin(nodes).query.status()
   const better = first.quorum ? null : await askMajority(nodes)
   if (better === null) return first
-  const status = resultOf<Status>(better)
+  const { status } = better
   problem(`Node ${first.node} is not part of the majority, so this is the status of node ${status.node}`)
   return status
 }

@@ -3,10 +3,10 @@
 import { createHash, generateKeyPairSync } from 'node:crypto'
 import { type FileHandle, open, rm } from 'node:fs/promises'
 import { basename } from 'node:path'
-import { type Nodes, resultOf } from '@quorate/client/base'
-import type { Enabled, Issued } from '../../admin/tls/operations.ts'
+import type { EnabledTls } from '@quorate/client'
+import { connectAdmin, type Nodes, resultOf } from '@quorate/client/base'
 import { type Command, UsageError } from '../command-line/index.ts'
-import { addCredentialOptions, identityPath, readCredentialOptions, type Shell } from './tokens.ts'
+import { addCredentialOptions, readCredentialOptions, type Shell } from './tokens.ts'
 
 const enableNotes = `
 Each node certifies itself, renews its certificate, and listens on all addresses unless it has --host or --insecure.
@@ -32,9 +32,7 @@ export function tlsCommands(cli: Command, shell: Shell): void {
     .addHelpText('after', enableNotes)
     .action((_, self) =>
       shell.withNodes(self, async (nodes) => {
-        const enabled: Enabled = resultOf(
-          await nodes.ask(() => ({ method: 'PUT', path: '/tls', responseTimeoutMs })),
-        )
+        const enabled = await connectAdmin(nodes).submit.enableTls(undefined, { responseTimeoutMs })
         await shell.out(describeEnabled(enabled, cli.name()))
       }),
     )
@@ -70,7 +68,7 @@ export function tlsCommands(cli: Command, shell: Shell): void {
     .addHelpText('after', disableNotes)
     .action((_, self) =>
       shell.withNodes(self, async (nodes) => {
-        resultOf(await nodes.ask(() => ({ method: 'DELETE', path: '/tls' })))
+        await connectAdmin(nodes).submit.disableTls()
         await shell.out('TLS is disabled. Only nodes with --host still serve other hosts')
       }),
     )
@@ -78,7 +76,7 @@ export function tlsCommands(cli: Command, shell: Shell): void {
   for (const each of group.commands) shell.addConnectionOptions(each)
 }
 
-function describeEnabled({ ca, url, hasOwnCertificate }: Enabled, program: string): string {
+function describeEnabled({ ca, url, hasOwnCertificate }: EnabledTls, program: string): string {
   const enabled =
     url === null
       ? 'TLS is enabled. This node serves only its own host, because of its --host or --insecure.'
@@ -94,7 +92,6 @@ function describeEnabled({ ca, url, hasOwnCertificate }: Enabled, program: strin
 
 /** Creates the files first, so that the group gets no certificate that cannot be saved. */
 async function issue(nodes: Nodes, name: string, fields: object, out: string): Promise<void> {
-  const path = `${identityPath(name)}/certificates`
   await using keyFile = await NewFile.create(`${out}.key`, 0o600)
   await using certFile = await NewFile.create(`${out}.crt`, 0o644)
   const { publicKey, privateKey } = generateKeyPairSync('ec', {
@@ -102,10 +99,8 @@ async function issue(nodes: Nodes, name: string, fields: object, out: string): P
     publicKeyEncoding: { type: 'spki', format: 'pem' },
     privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
   })
-  const body = { publicKey, ...fields }
-  const { cert }: Issued = resultOf(
-    await nodes.ask(() => ({ method: 'POST', path, body, responseTimeoutMs })),
-  )
+  const input = { identity: name, publicKey, ...fields }
+  const { cert } = await connectAdmin(nodes).submit.issueCertificate(input, { responseTimeoutMs })
   await keyFile.write(privateKey)
   await certFile.write(cert)
 }

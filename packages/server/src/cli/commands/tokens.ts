@@ -1,7 +1,8 @@
 // The commands `token` and `page`, for `quorate` and for the CLI of every other service.
 
-import type { IdentityInfo, PageAccess, Prefixes } from '@quorate/client'
-import { failureOf, type Nodes, resultOf } from '@quorate/client/base'
+import type { IdentityInfo, Prefixes } from '@quorate/client'
+import { ServiceError } from '@quorate/client'
+import { connectAdmin, type Nodes } from '@quorate/client/base'
 import { generateToken, hashToken } from '../../access/tokens.ts'
 import { duration } from '../command-line/duration.ts'
 import {
@@ -49,9 +50,12 @@ export function tokenCommands(cli: Command, shell: Shell): void {
     .action((name, { json }, self) =>
       shell.withNodes(self, async (nodes) => {
         const token = generateToken()
-        const body = { sha256: hashToken(token), ...readCredentialOptions(self, shell.prefixKinds) }
-        const path = `${identityPath(name)}/tokens`
-        const created: IdentityInfo = resultOf(await nodes.ask(() => ({ method: 'POST', path, body })))
+        const input = {
+          identity: name,
+          sha256: hashToken(token),
+          ...readCredentialOptions(self, shell.prefixKinds),
+        }
+        const created = await connectAdmin(nodes).submit.createToken(input)
         await shell.out(json ? JSON.stringify({ token, ...created }) : token)
       }),
     )
@@ -60,11 +64,10 @@ export function tokenCommands(cli: Command, shell: Shell): void {
     .command('ls')
     .description('list the identities with their tokens and client certificates')
     .option('--stale', 'list what the node last knew, even if it has no majority')
-    .option('--json', 'print the response of GET /identities')
+    .option('--json', 'print the identities as JSON')
     .action(({ json, stale }, self) =>
       shell.withNodes(self, async (nodes) => {
-        const path = `/identities${stale ? '?stale=true' : ''}`
-        const all: IdentityInfo[] = resultOf(await nodes.ask(() => ({ method: 'GET', path })))
+        const all = await connectAdmin(nodes).query.identities(undefined, { stale })
         if (json) await shell.out(JSON.stringify(all))
         else if (all.length > 0) await shell.out(formatIdentities(all))
         else shell.problem(`There are no tokens. Create one with "${cli.name()} token create"`)
@@ -81,7 +84,7 @@ export function tokenCommands(cli: Command, shell: Shell): void {
       shell.withNodes(self, async (nodes) => {
         if (dryRun)
           return shell.out(`Would revoke:\n${formatIdentities([await findRevoked(nodes, name, id)])}`)
-        await revoke(nodes, `${identityPath(name)}${id === undefined ? '' : `?id=${encodeURIComponent(id)}`}`)
+        await connectAdmin(nodes).submit.revoke({ identity: name, id }).catch(acceptRepetition)
         await shell.out(
           `Revoked ${id === undefined ? 'all credentials' : `the credential ${id}`} of '${name}'`,
         )
@@ -95,8 +98,6 @@ export function tokenCommands(cli: Command, shell: Shell): void {
 
   for (const each of [...group.commands, page]) shell.addConnectionOptions(each)
 }
-
-export const identityPath = (name: string): string => `/identities/${encodeURIComponent(name)}`
 
 /** Adds the options that say what a new token or certificate may do, and for how long. */
 export function addCredentialOptions(command: AnyCommand, prefixKinds: readonly string[]): void {
@@ -134,7 +135,7 @@ function parseTtl(text: string): number {
 
 /** Returns an identity with only those credentials that `revoke` would revoke. */
 async function findRevoked(nodes: Nodes, name: string, id: string | undefined): Promise<IdentityInfo> {
-  const all: IdentityInfo[] = resultOf(await nodes.ask(() => ({ method: 'GET', path: '/identities' })))
+  const all = await connectAdmin(nodes).query.identities()
   const found = all.find((each) => each.name === name)
   if (found === undefined) throw new CliError(3, `There is no identity '${name}'`)
   const credentials = found.credentials.filter((each) => id === undefined || each.id === id)
@@ -142,22 +143,16 @@ async function findRevoked(nodes: Nodes, name: string, id: string | undefined): 
   return { ...found, credentials }
 }
 
-async function revoke(nodes: Nodes, path: string): Promise<void> {
-  let mayHaveApplied = false
-  const onNoResponse = (): void => {
-    mayHaveApplied = true
-  }
-  const response = await nodes.ask(() => ({ method: 'DELETE', path, onNoResponse }))
-  if (!(mayHaveApplied && failureOf(response)?.code === 'not-found')) resultOf(response)
+function acceptRepetition(error: unknown): void {
+  if (!(error instanceof ServiceError && error.code === 'not-found' && error.outcome === 'unknown'))
+    throw error
 }
 
 async function printLink(nodes: Nodes, shell: Shell): Promise<void> {
   const token = generateToken()
-  const body = { sha256: hashToken(token) }
-  const response = await nodes.ask(() => ({ method: 'POST', path: '/page-tokens', body }))
-  const { url, isLocal }: PageAccess = resultOf(response)
+  const { url, isLocal } = await connectAdmin(nodes).submit.createPageToken({ sha256: hashToken(token) })
   // The address that has worked for this CLI also works for a browser beside it, even through a proxy.
-  const base = response.node.url.startsWith('unix:') ? url : response.node.url
+  const base = nodes.current.url.startsWith('unix:') ? url : nodes.current.url
   await shell.out(`${`${base}`.replace(/\/$/, '')}/#token=${token}`)
   if (isLocal) shell.problem('This node has no majority, so no other node accepts the link')
 }

@@ -6,7 +6,7 @@ import type { PlaygroundState } from '@quorate/page'
 import { pino } from 'pino'
 import { suite } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
-import { counter, counterRoutes } from '../../counter.test-support.ts'
+import { counterService } from '../../counter.test-support.ts'
 import { actions, nodeids } from './playground.ts'
 import { servePlayground } from './serve.ts'
 import { openMemoryStage } from './stage.ts'
@@ -26,7 +26,7 @@ test.before(
         openStage(url) {
           pageUrl = url
           const options = { log: null, pageUrl, limits: { deadlineMs: 60_000 } }
-          return openMemoryStage({ machine: counter, routes: counterRoutes }, options)
+          return openMemoryStage(counterService, options)
         },
         async load(...started) {
           ;[urls, token] = started

@@ -2,7 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { PlaygroundNode, PlaygroundReport, PlaygroundState } from '@quorate/page'
-import { RequestError } from '../../adapters/http/failures.ts'
+import { RequestError } from '../../errors.ts'
 import type { Stage } from './stage.ts'
 
 export const nodeids: readonly number[] = [1, 2, 3]

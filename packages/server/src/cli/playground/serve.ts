@@ -10,10 +10,10 @@ import { validatorCompiler, type ZodTypeProvider } from 'fastify-type-provider-z
 import type { Logger } from 'pino'
 import { z } from 'zod'
 import { generateToken } from '../../access/tokens.ts'
-import { RequestError } from '../../adapters/http/failures.ts'
 import { listen } from '../../adapters/http/listen.ts'
 import { pageRoutes } from '../../adapters/http/page.ts'
 import type { Routes } from '../../adapters/http/schemas.ts'
+import { RequestError } from '../../errors.ts'
 import { actions, nodeids, Playground, type TourStep } from './playground.ts'
 import type { Stage } from './stage.ts'
 

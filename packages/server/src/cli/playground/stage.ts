@@ -4,7 +4,8 @@ import { MemoryMap } from '@quorate/cmap-config'
 import { type Machine, MemoryDisk } from '@quorate/core'
 import type { PlaygroundReport, PlaygroundState } from '@quorate/page'
 import { DevGroup, type DevOptions } from '../../node/dev-group.ts'
-import type { OpenNode, Service } from '../../node/node.ts'
+import type { OpenNode } from '../../node/node.ts'
+import type { Service } from '../../service/define-service.ts'
 import { Probe } from './probe.ts'
 
 /** The nodes 1, 2 and 3, each with a disk. All of them run when the stage is opened. */

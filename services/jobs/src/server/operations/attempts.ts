@@ -1,6 +1,7 @@
 // Operations for applications, which perform jobs with handlers: see ../../runner/applications.ts.
 
-import { RequestError, strict } from '@quorate/server'
+import { RequestError } from '@quorate/server'
+import { strict } from '@quorate/server/internal'
 import { z } from 'zod'
 import { jobName } from '../../machine/job-spec.ts'
 import { define } from '../define.ts'
@@ -20,7 +21,40 @@ const attemptFields = {
 /** Only the node that has assigned an attempt knows it. These commands do not reach the log. */
 const onOwnAttempt = { role: 'client', names: 'scoped', idempotent: true } as const
 
-export const attemptOperations = {
+export const attemptCommands = {
+  renewAttempt: define.command({
+    ...onOwnAttempt,
+    summary:
+      'Renews the lease on a run. An application does this before it starts the run, and then regularly',
+    input: strict(attemptFields),
+    result: z
+      .object({
+        leaseMs: z
+          .number()
+          .describe('How long the application may work, counted from when it sent its request. 0: ask again'),
+        isStopped: z.boolean().describe('Whether the application must stop the handler now'),
+      })
+      .meta({ title: 'RunLease', description: 'The lease of an application on a run' }),
+    run: async ({ run, token, output }, { context, identity }) =>
+      (await context.applications.renew({ run, token, client: identity.name }, output)) ?? rejectEnded(run),
+  }),
+
+  endAttempt: define.command({
+    ...onOwnAttempt,
+    summary: 'Reports how a run has ended',
+    input: strict({
+      ...attemptFields,
+      ok: z.boolean(),
+      message: z.string().max(1_000).optional().describe('Why it has failed'),
+    }),
+    result: z.void(),
+    run({ run, token, ...outcome }, { context, identity }) {
+      if (!context.applications.end({ run, token, client: identity.name }, outcome)) rejectEnded(run)
+    },
+  }),
+}
+
+export const attemptWatches = {
   attempts: define.watch({
     summary: 'Assigns runs to an application, and asks it to stop them',
     role: 'client',
@@ -53,37 +87,6 @@ export const attemptOperations = {
         }),
       )
       return () => (isSentAway && unread.length === 0 ? null : unread.splice(0))
-    },
-  }),
-
-  renewAttempt: define.command({
-    ...onOwnAttempt,
-    summary:
-      'Renews the lease on a run. An application does this before it starts the run, and then regularly',
-    input: strict(attemptFields),
-    result: z
-      .object({
-        leaseMs: z
-          .number()
-          .describe('How long the application may work, counted from when it sent its request. 0: ask again'),
-        isStopped: z.boolean().describe('Whether the application must stop the handler now'),
-      })
-      .meta({ title: 'RunLease', description: 'The lease of an application on a run' }),
-    run: async ({ run, token, output }, { context, identity }) =>
-      (await context.applications.renew({ run, token, client: identity.name }, output)) ?? rejectEnded(run),
-  }),
-
-  endAttempt: define.command({
-    ...onOwnAttempt,
-    summary: 'Reports how a run has ended',
-    input: strict({
-      ...attemptFields,
-      ok: z.boolean(),
-      message: z.string().max(1_000).optional().describe('Why it has failed'),
-    }),
-    result: z.void(),
-    run({ run, token, ...outcome }, { context, identity }) {
-      if (!context.applications.end({ run, token, client: identity.name }, outcome)) rejectEnded(run)
     },
   }),
 }

@@ -2,17 +2,8 @@
 
 import type { JobSpec } from '@quorate/client'
 import { Rejection } from '@quorate/core'
-import {
-  checkUnrestricted,
-  condition,
-  hasShare,
-  type Identity,
-  pageFields,
-  pageOf,
-  RequestError,
-  Scope,
-  strict,
-} from '@quorate/server'
+import { type Identity, pageFields, pageOf, RequestError, Scope } from '@quorate/server'
+import { checkUnrestricted, condition, hasShare, strict } from '@quorate/server/internal'
 import { z } from 'zod'
 import { jobName, jobSpec } from '../../machine/job-spec.ts'
 import { define } from '../define.ts'
@@ -28,48 +19,7 @@ const auditedFields = [
   ...['envFiles', 'request.method', 'request.urlFile', 'request.headerFiles'],
 ]
 
-export const jobOperations = {
-  list: define.query({
-    summary: 'Lists jobs by name, each with its next time and its last runs',
-    role: 'reader',
-    names: 'scoped',
-    input: strict({
-      prefix: z.string().default('').describe('Only jobs whose names start with this string'),
-      text: searchText.describe(
-        'Only jobs whose name, description or command contains this. Case is ignored',
-      ),
-      state: jobState
-        .optional()
-        .describe('Only jobs in this state. `failed` means that a run has failed since the last success'),
-      ...pageFields,
-    }).prefault({}),
-    result: pageOf(jobInfo),
-    run: ({ text, state: wanted, ...page }, call) =>
-      call.page(page, function* (state) {
-        const isFound = containing(text)
-        for (const [name, job] of call.scope('jobs').list(state.jobs, page)) {
-          const isWanted =
-            isFound(`${name}\n${job.spec.description ?? ''}\n${job.spec.command ?? ''}`) &&
-            (wanted === undefined || isIn(wanted, job, call.node))
-          yield [name, isWanted ? infoOf(call.node, job) : undefined]
-        }
-      }),
-  }),
-
-  get: define.query({
-    summary: 'Returns a job with its next times and its runs',
-    role: 'reader',
-    names,
-    input: strict({ job: jobName }),
-    result: jobDetails,
-    run: ({ job: name }, call) =>
-      call.read(({ jobs }) => {
-        const job = jobs.get(name)
-        if (job === undefined) throw new RequestError(404, 'not-found', `There is no job '${name}'`)
-        return detailsOf(call.node, job)
-      }),
-  }),
-
+export const jobCommands = {
   put: define.command({
     summary: 'Creates or replaces a job',
     role: 'operator',
@@ -145,6 +95,49 @@ export const jobOperations = {
     }),
     run: ({ job }, { identity, submit }) =>
       submit.run({ name: job, by: identity.name, hasShare: hasShare(identity) }),
+  }),
+}
+
+export const jobQueries = {
+  list: define.query({
+    summary: 'Lists jobs by name, each with its next time and its last runs',
+    role: 'reader',
+    names: 'scoped',
+    input: strict({
+      prefix: z.string().default('').describe('Only jobs whose names start with this string'),
+      text: searchText.describe(
+        'Only jobs whose name, description or command contains this. Case is ignored',
+      ),
+      state: jobState
+        .optional()
+        .describe('Only jobs in this state. `failed` means that a run has failed since the last success'),
+      ...pageFields,
+    }).prefault({}),
+    result: pageOf(jobInfo),
+    run: ({ text, state: wanted, ...page }, call) =>
+      call.page(page, function* (state) {
+        const isFound = containing(text)
+        for (const [name, job] of call.scope('jobs').list(state.jobs, page)) {
+          const isWanted =
+            isFound(`${name}\n${job.spec.description ?? ''}\n${job.spec.command ?? ''}`) &&
+            (wanted === undefined || isIn(wanted, job, call.node))
+          yield [name, isWanted ? infoOf(call.node, job) : undefined]
+        }
+      }),
+  }),
+
+  get: define.query({
+    summary: 'Returns a job with its next times and its runs',
+    role: 'reader',
+    names,
+    input: strict({ job: jobName }),
+    result: jobDetails,
+    run: ({ job: name }, call) =>
+      call.read(({ jobs }) => {
+        const job = jobs.get(name)
+        if (job === undefined) throw new RequestError(404, 'not-found', `There is no job '${name}'`)
+        return detailsOf(call.node, job)
+      }),
   }),
 }
 

@@ -7,9 +7,9 @@ import {
   pageOf,
   RequestError,
   Scope,
-  strict,
   type WatchCall,
 } from '@quorate/server'
+import { strict } from '@quorate/server/internal'
 import { z } from 'zod'
 import { listAttempts } from '../../machine/attempts.ts'
 import { jobName } from '../../machine/job-spec.ts'
@@ -34,7 +34,20 @@ const progress = z.discriminatedUnion('type', [
   z.object({ type: z.literal('end'), run: runInfo }),
 ])
 
-export const runOperations = {
+export const runCommands = {
+  stop: define.command({
+    summary: 'Stops a run, if it has not finished yet',
+    role: 'client',
+    names: 'scoped',
+    audit: ['run'],
+    input: strict({ run: runId }),
+    result: z.void(),
+    run: ({ run }, call) =>
+      call.submit.stopRun({ run, by: call.identity.name, prefixes: call.scope('jobs').prefixes }),
+  }),
+}
+
+export const runQueries = {
   runs: define.query({
     summary: 'Lists runs, the newest first',
     role: 'reader',
@@ -46,20 +59,20 @@ export const runOperations = {
       ...pageFields,
     }).prefault({}),
     result: pageOf(runInfo),
-    run: ({ job, status, text, cursor, limit }, call) =>
-      call.page({ limit }, function* (state) {
-        const [scope, isFound] = [call.scope('jobs'), containing(text)]
-        const isWanted = (run: Run): boolean =>
-          scope.has(run.job) &&
-          (status === undefined || run.status === status) &&
-          (text === undefined || isFound(run.message) || isFound(outputOf(state, run)))
-        const all =
-          job === undefined
-            ? state.runs.range({ below: cursor, reverse: true })
-            : state.runs.where('job', job, { reverse: true })
-        for (const [key, run] of all)
-          if (cursor === undefined || key < cursor) yield [key, isWanted(run) ? run : undefined]
-      }),
+    run({ job, status, text, ...page }, call) {
+      const scope = call.scope('jobs')
+      const isFound = containing(text)
+      const isWanted = (run: Run, state: ReadonlyJobsState): boolean =>
+        scope.has(run.job) &&
+        (status === undefined || run.status === status) &&
+        (text === undefined || isFound(run.message) || isFound(outputOf(state, run)))
+      return call.page(
+        page,
+        ({ runs }) =>
+          job === undefined ? runs.range({ reverse: true }) : runs.where('job', job, { reverse: true }),
+        (run, _, state) => (isWanted(run, state) ? run : undefined),
+      )
+    },
   }),
 
   getRun: define.query({
@@ -74,36 +87,26 @@ export const runOperations = {
     },
   }),
 
-  output: [
-    define.query({
-      summary: 'Returns the output of a run. Only the end of a long output is kept',
-      role: 'reader',
-      names: 'scoped',
-      input: outputInput,
-      result: z.string(),
-      run: ({ run, from }, call) =>
-        call.read((state) => outputOf(state, runOf(state, run, call.identity), from)),
-    }),
-    define.watch({
-      summary: 'Reports the output of a run as it is written, and then its end',
-      role: 'reader',
-      names: 'scoped',
-      input: outputInput,
-      result: progress,
-      open: async ({ run, from }, call) =>
-        followRun(await call.read((state) => runOf(state, run, call.identity)), from, call),
-    }),
-  ],
-
-  stop: define.command({
-    summary: 'Stops a run, if it has not finished yet',
-    role: 'client',
+  output: define.query({
+    summary: 'Returns the output of a run. Only the end of a long output is kept',
+    role: 'reader',
     names: 'scoped',
-    audit: ['run'],
-    input: strict({ run: runId }),
-    result: z.void(),
-    run: ({ run }, call) =>
-      call.submit.stopRun({ run, by: call.identity.name, prefixes: call.scope('jobs').prefixes }),
+    input: outputInput,
+    result: z.string(),
+    run: ({ run, from }, call) =>
+      call.read((state) => outputOf(state, runOf(state, run, call.identity), from)),
+  }),
+}
+
+export const runWatches = {
+  output: define.watch({
+    summary: 'Reports the output of a run as it is written, and then its end',
+    role: 'reader',
+    names: 'scoped',
+    input: outputInput,
+    result: progress,
+    open: async ({ run, from }, call) =>
+      followRun(await call.read((state) => runOf(state, run, call.identity)), from, call),
   }),
 }
 

@@ -1,6 +1,6 @@
 // Operations that show the past and future runs of all jobs, and report changes.
 
-import { strict } from '@quorate/server'
+import { strict } from '@quorate/server/internal'
 import { z } from 'zod'
 import { isPresent, label } from '../../machine/nodes.ts'
 import type { ReadonlyJobsState, Run } from '../../machine/state.ts'
@@ -26,7 +26,7 @@ function* listRunsSince({ runs }: ReadonlyJobsState, fromMs: number): Iterable<r
   yield* runs.where('endedMs', { from: fromMs, reverse: true })
 }
 
-export const scheduleOperations = {
+export const scheduleQueries = {
   schedule: define.query({
     summary: 'Returns what ran, what comes next, and what the nodes can run',
     role: 'reader',
@@ -84,7 +84,9 @@ export const scheduleOperations = {
         return totals
       }),
   }),
+}
 
+export const scheduleWatches = {
   changes: define.watch({
     summary: 'Reports the names of the jobs that have changed. After `null`, any job may have changed',
     role: 'reader',

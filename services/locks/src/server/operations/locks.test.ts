@@ -180,7 +180,7 @@ test('a client that follows a lock also sees changes that happen between its req
   const { body: second } = await get(body.tag, 50_000)
   is(second.holders[0].session, b)
   equal((await get(second.tag, 20)).body, second)
-  is(nodes.polling(3), 0)
+  is(await nodes.polling(3), 0)
 })
 
 test('a client that disconnects early leaves no long poll open', async ({ nodes }) => {

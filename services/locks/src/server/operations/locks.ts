@@ -1,6 +1,7 @@
 // Operations that show, validate and follow locks.
 
-import { pageFields, pageOf, strict } from '@quorate/server'
+import { pageFields, pageOf } from '@quorate/server'
+import { strict } from '@quorate/server/internal'
 import { z } from 'zod'
 import { lockName } from '../../machine/names.ts'
 import { tokenKey } from '../../machine/state.ts'
@@ -8,7 +9,7 @@ import { define, topic } from '../define.ts'
 import { lockInfo, prefix } from '../schemas.ts'
 import { listLock, showLock } from '../state-info.ts'
 
-export const lockOperations = {
+export const lockQueries = {
   list: define.query({
     summary: 'Lists the locks in use, sorted by name, each with its first holders and waiters',
     role: 'reader',
@@ -16,9 +17,11 @@ export const lockOperations = {
     input: strict({ prefix, ...pageFields }).prefault({}),
     result: pageOf(lockInfo),
     run: (page, call) =>
-      call.page(page, function* (state) {
-        for (const [lock] of call.scope('locks').list(state.locks, page)) yield [lock, listLock(state, lock)]
-      }),
+      call.page(
+        page,
+        (state) => call.scope('locks').list(state.locks, page),
+        (_, lock, state) => listLock(state, lock),
+      ),
   }),
 
   get: define.query({
@@ -53,7 +56,9 @@ export const lockOperations = {
     // A stale result could admit a former holder.
     run: ({ lock, token }, { node }) => node.read(({ tokens }) => tokens.has(tokenKey(lock, token))),
   }),
+}
 
+export const lockWatches = {
   changes: define.watch({
     summary: 'Reports the names of the locks that have changed. After `null`, any lock may have changed',
     role: 'reader',

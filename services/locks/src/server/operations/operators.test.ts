@@ -32,13 +32,13 @@ test('a drained node is not ready, but its running jobs can still open sessions'
   const ready = async (node: number): Promise<number> =>
     (await nodes.ask('GET', '/readyz', undefined, { node })).status
   const session = await nodes.openSession({ node: 2 })
-  is((await nodes.ask('PUT', '/drains/2', undefined, { node: 2 })).status, 200)
+  is((await nodes.ask('POST', '/commands/admin/drain', { node: 2 }, { node: 2 })).status, 200)
   equal([await ready(1), await ready(2)], [200, 503])
   is((await nodes.submit('openSession', {}, { node: 2 })).status, 200)
   // Existing sessions of the drained node continue.
   is((await nodes.acquire(session, 'drained', {}, { node: 2 })).status, 200)
   is((await nodes.ask('GET', '/readyz', undefined, { node: 2 })).body.error.code, 'draining')
-  await nodes.ask('DELETE', '/drains/2')
+  await nodes.ask('POST', '/commands/admin/resume', { node: 2 })
   await nodes.ask('GET', '/healthz', undefined, { node: 2 })
   is(await ready(2), 200)
 })

@@ -1,6 +1,7 @@
 // Operations for operators. Each change leaves an audit record.
 
-import { pageFields, pageOf, strict } from '@quorate/server'
+import { pageFields, pageOf } from '@quorate/server'
+import { strict } from '@quorate/server/internal'
 import { z } from 'zod'
 import { lockName } from '../../machine/names.ts'
 import { define } from '../define.ts'
@@ -14,7 +15,7 @@ const auditRecord = z.object({
   details: z.record(z.string(), z.union([z.string(), z.number(), z.boolean()])),
 })
 
-export const operatorOperations = {
+export const operatorCommands = {
   forceRelease: define.command({
     summary: 'Takes a lock from its holders, and all locks that they acquired together with it',
     role: 'operator',
@@ -42,7 +43,9 @@ export const operatorOperations = {
     result: z.void(),
     run: ({ paused }, { submit, caller }) => submit.pause({ paused, by: caller.name }),
   }),
+}
 
+export const operatorQueries = {
   isPaused: define.query({
     summary: 'Returns whether an operator has paused all grants',
     role: 'operator',
@@ -57,9 +60,10 @@ export const operatorOperations = {
     input: strict(pageFields).prefault({}),
     result: pageOf(auditRecord),
     run: (page, call) =>
-      call.page(page, function* ({ audit }) {
-        for (const [key, record] of call.scope('audit').list(audit, page))
-          yield [key, { number: Number.parseInt(key, 16), ...record }]
-      }),
+      call.page(
+        page,
+        ({ audit }) => audit,
+        (record, key) => ({ number: Number.parseInt(key, 16), ...record }),
+      ),
   }),
 }

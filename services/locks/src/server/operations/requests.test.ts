@@ -1,7 +1,7 @@
 // Routes by which sessions acquire, wait for and release locks.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Topics } from '@quorate/server'
+import { Topics } from '@quorate/server/internal'
 import { equal, is, match } from 'uvu/assert'
 import { topic } from '../define.ts'
 import { Nodes, nodesSuite } from '../service.test-support.ts'
@@ -44,7 +44,7 @@ test('a waiting client is answered as soon as its lock is granted, even if the r
   await nodes.release(a, 'held')
   const { status, body } = await later
   equal([status, body.status], [200, 'granted'])
-  is(nodes.polling(2), 0)
+  is(await nodes.polling(2), 0)
 })
 
 test('after holdMs the client gets an answer, and its request keeps waiting', async ({ nodes }) => {
@@ -56,7 +56,7 @@ test('after holdMs the client gets an answer, and its request keeps waiting', as
   await nodes.untilPolling({ node: 3 })
   await nodes.release(a, 'slow')
   is((await followed).body.status, 'granted')
-  for (const node of [1, 3]) is(nodes.polling(node), 0)
+  for (const node of [1, 3]) is(await nodes.polling(node), 0)
 })
 
 test('a waiting client is answered as soon as its request has waited for waitMs', async ({ nodes }) => {
@@ -78,7 +78,7 @@ test('a waiting request is answered when it is released or its session ends', as
   await nodes.submit('closeSession', { session: b }, { node: 2 })
   const { status, body } = await ended
   equal([status, body.error.code], [410, 'session-ended'])
-  is(nodes.polling(), 0)
+  is(await nodes.polling(), 0)
 })
 
 test('a holder can wait for the loss of its lock', async ({ nodes }) => {
@@ -100,7 +100,7 @@ test('a holder can wait for the loss of its lock', async ({ nodes }) => {
   await nodes.untilPolling({ node: 2 })
   await nodes.submit('endSession', { session })
   is((await response).status, 410)
-  is(nodes.polling(2), 0)
+  is(await nodes.polling(2), 0)
 })
 
 test('an expired session loses its locks to the waiting requests', async ({ nodes }) => {
@@ -113,7 +113,7 @@ test('an expired session loses its locks to the waiting requests', async ({ node
   )
   is((await nodes.acquire(long, 'expiring', {}, { holdMs: 50_000, node: 2 })).body.status, 'granted')
   is((await response).status, 410)
-  is(nodes.polling(), 0)
+  is(await nodes.polling(), 0)
 })
 
 test('a request that can never be granted is refused with the reason', async ({ nodes }) => {
@@ -193,7 +193,7 @@ test('a client that waits for the loss of its lock gets no answer when others en
   await nodes.untilPolling()
   for (const session of [b, c]) await nodes.acquire(session, 'busy')
   await sleep(20)
-  is(nodes.polling(), 1)
+  is(await nodes.polling(), 1)
   await nodes.release(a, 'busy')
   is((await lost).body.status, 'none')
 })
@@ -212,7 +212,7 @@ test('a client that disconnects does not end its request', async ({ nodes }) => 
   controller.abort()
   is(await response.catch(() => 'disconnected'), 'disconnected')
   await nodes.untilPolling({ polls: 0 })
-  is(nodes.polling(), 0)
+  is(await nodes.polling(), 0)
   await nodes.release(a, 'left', { node: 2 })
   is((await nodes.query('request', { session: b, id: 'left' }, { node: 3 })).body.status, 'granted')
 })

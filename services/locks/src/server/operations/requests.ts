@@ -1,6 +1,7 @@
 // Operations by which sessions acquire and release locks.
 
-import { type Call, strict } from '@quorate/server'
+import type { QueryCall } from '@quorate/server'
+import { strict } from '@quorate/server/internal'
 import { z } from 'zod'
 import type { RequestName } from '../../machine/acquire.ts'
 import { rejectDeadlock } from '../../machine/deadlock.ts'
@@ -39,7 +40,7 @@ const requestStatus = z
   ])
   .meta({ title: 'RequestStatus', description: 'With `none`, the request neither waits nor holds anything' })
 
-export const requestOperations = {
+export const requestCommands = {
   acquire: define.command({
     ...inSession,
     summary: 'Requests locks, which are granted in one step. A repeated id continues the existing request',
@@ -78,30 +79,6 @@ export const requestOperations = {
     },
   }),
 
-  request: define.query({
-    summary: 'Returns what became of a request',
-    role: 'reader',
-    names: 'scoped',
-    waits: true,
-    input: strict({
-      session,
-      id,
-      until: z
-        .enum(['decided', 'lost'])
-        .default('decided')
-        .describe(
-          '`decided` waits until the request is granted or ends, and `lost` until it is no longer granted',
-        ),
-    }),
-    result: requestStatus,
-    async run(input, call) {
-      checkReader(call.identity, input.session)
-      // Another node may have received the request. So wait until this replica is up to date, even with `stale`.
-      await call.node.read(() => undefined)
-      return waitWhile(input.until === 'lost' ? 'granted' : 'waiting', input, call)
-    },
-  }),
-
   release: define.command({
     ...inSession,
     summary: 'Releases what the request holds, or cancels its wait',
@@ -137,11 +114,37 @@ export const requestOperations = {
   }),
 }
 
+export const requestQueries = {
+  request: define.query({
+    summary: 'Returns what became of a request',
+    role: 'reader',
+    names: 'scoped',
+    waits: true,
+    input: strict({
+      session,
+      id,
+      until: z
+        .enum(['decided', 'lost'])
+        .default('decided')
+        .describe(
+          '`decided` waits until the request is granted or ends, and `lost` until it is no longer granted',
+        ),
+    }),
+    result: requestStatus,
+    async run(input, call) {
+      checkReader(call.identity, input.session)
+      // Another node may have received the request. So wait until this replica is up to date, even with `stale`.
+      await call.node.read(() => undefined)
+      return waitWhile(input.until === 'lost' ? 'granted' : 'waiting', input, call)
+    },
+  }),
+}
+
 /**
  * Waits while a request has this status. A release causes no event for the request itself, only `changed` for each of
  * its locks. So a holder also waits for its first lock. A waiter must not, or each new waiter would wake all the others.
  */
-function waitWhile(status: 'waiting' | 'granted', name: RequestName, call: Call<typeof locks>) {
+function waitWhile(status: 'waiting' | 'granted', name: RequestName, call: QueryCall<typeof locks>) {
   const [first] = call.node.state.requests.get(requestKey(name.session, name.id))?.wants ?? []
   const released = status === 'granted' && first !== undefined ? [topic.lock(first.lock)] : []
   return call.until(

@@ -2,7 +2,8 @@
 
 import { createHash, randomUUID } from 'node:crypto'
 import { shortSessionWarning } from '@quorate/client/shared'
-import { pageFields, pageOf, strict } from '@quorate/server'
+import { pageFields, pageOf } from '@quorate/server'
+import { strict } from '@quorate/server/internal'
 import { z } from 'zod'
 import type { LockEvent } from '../../machine/events.ts'
 import { name } from '../../machine/names.ts'
@@ -39,7 +40,7 @@ const request = z.object({
 const makeId = (key: string | undefined): string =>
   key === undefined ? randomUUID() : createHash('sha256').update(key).digest('hex').slice(0, 32)
 
-export const sessionOperations = {
+export const sessionCommands = {
   openSession: define.command({
     summary: 'Opens a session. A repeated id returns the existing session',
     role: 'client',
@@ -110,17 +111,20 @@ export const sessionOperations = {
       return call.submit.closeSession(session)
     },
   }),
+}
 
+export const sessionQueries = {
   sessions: define.query({
     summary: 'Lists all sessions, sorted by name',
     role: 'operator',
     input: strict({ prefix, ...pageFields }).prefault({}),
     result: pageOf(sessionInfo),
     run: (page, call) =>
-      call.page(page, function* ({ sessions }) {
-        for (const [session, found] of call.scope('sessions').list(sessions, page))
-          yield [session, { session, ...found }]
-      }),
+      call.page(
+        page,
+        ({ sessions }) => sessions.prefix(page.prefix),
+        (found, session) => ({ session, ...found }),
+      ),
   }),
 
   session: define.query({
@@ -136,7 +140,9 @@ export const sessionOperations = {
       return call.read((state) => showSession(state, session))
     },
   }),
+}
 
+export const sessionWatches = {
   losses: define.watch({
     summary:
       'Reports the locks that a session loses, and its end. After `check`, read the status of its requests',

@@ -1,8 +1,10 @@
-// The routes of `quorate cluster`, on one node in this process. test/deploy/deploy.long.test.ts runs the commands on real hosts.
+// The operations of `quorate cluster`, on one node in this process. test/deploy/deploy.long.test.ts runs the commands on real hosts.
 
 import { writeFileSync } from 'node:fs'
+import type { JoinTokenInfo } from '@quorate/client'
 import { MemoryNetwork } from '@quorate/core'
-import { findCa, openNode, type ServiceNode } from '@quorate/server'
+import { combineServices, openNode, type ServiceNode } from '@quorate/server'
+import { defineStatelessService, findCa } from '@quorate/server/internal'
 import { test } from 'uvu'
 import { equal, is, match, not, throws } from 'uvu/assert'
 import { temporaryFolder } from '../../../../scripts/temporary-folder.ts'
@@ -10,9 +12,9 @@ import { finish, until } from '../program.test-support.ts'
 import { service } from '../serve.ts'
 import { findClusterId, formatFirstConf, hostPaths } from './conf.ts'
 import { createToken, locateInvitation, proveToken, seal, sha256, unseal } from './invitation.ts'
+import { commands, derivePeerToken, queries } from './operations.ts'
 import { fetchRosters, mergeRosters } from './peers.ts'
 import { readRoster, updateRoster } from './roster.ts'
-import { clusterRoutes, derivePeerToken, type TokenInfo } from './routes.ts'
 import { fetchCa } from './set-up.ts'
 
 const clusterId = '0123abcd'
@@ -32,12 +34,13 @@ async function open() {
       status: { get: () => ({ nodes: readNodes() }) },
     })
   }
+  const setup = (node: ServiceNode) => {
+    withList(node)
+    return { clusterId, paths: { ...hostPaths, invitations: folder } }
+  }
+  const cluster = defineStatelessService({ commands, queries, setup })
   const node = await openNode(
-    {
-      ...service,
-      routes: (app, node) =>
-        clusterRoutes(app, withList(node), clusterId, { ...hostPaths, invitations: folder }),
-    },
+    combineServices({ name: 'quorate', version: 1, parts: { locks: service.parts.locks, cluster } }),
     {
       group: 'quorate',
       transport: new MemoryNetwork({ nodes: [1] }).node(1),
@@ -47,9 +50,10 @@ async function open() {
     },
   )
   await node.replica.ready()
-  const request = async (method: 'POST' | 'DELETE', url: string, body?: object) => {
-    const response = await node.app.inject({ method, url, ...(body && { body }) })
-    return { status: response.statusCode, ...response.json() }
+  const request = async (name: string, body: object) => {
+    const response = await node.app.inject({ method: 'POST', url: `/commands/cluster/${name}`, body })
+    const { result, ...failure } = response.json()
+    return { status: response.statusCode, ...result, ...failure }
   }
   const invite = async (expiresAtMs = Date.now() + 3_600_000, cluster = clusterId) => {
     const token = createToken(cluster, '')
@@ -58,14 +62,14 @@ async function open() {
       locateInvitation(folder, cluster, proof),
       JSON.stringify({ expiresAtMs, sealed: seal(token, files) }),
     )
-    const register = () => request('POST', '/cluster/tokens', { proof })
+    const register = () => request('createToken', { proof })
     return {
       token,
       id: (await register()).id,
       register,
-      fetch: (host: string) => request('POST', '/cluster/invitation', { proof, secret: sha256(host) }),
+      fetch: (host: string) => request('claimInvitation', { proof, secret: sha256(host) }),
       join: (name: string, ...addresses: string[]) =>
-        request('POST', '/cluster/nodes', { proof, secret: sha256(name), name, addresses }),
+        request('join', { proof, secret: sha256(name), name, addresses }),
     }
   }
   return { ...node, listed, request, invite, [Symbol.asyncDispose]: node.close }
@@ -93,13 +97,13 @@ test('a token adds one node, even if several hosts race for it or share their se
   const raced = await Promise.all([join('b', '10.0.0.2'), join('c', '10.0.0.3')])
   equal(
     raced.map(({ status }) => status),
-    [202, 403],
+    [200, 403],
   )
   node.listed.push({ nodeid: 2, name: 'b', addresses: { 0: '10.0.0.2' } })
   // Otherwise, the next host would only be told to wait for node 2.
   await updateRoster(node.service, (old) => ({ ...old, last: null }))
   const joinAs = (name: string, address: string) =>
-    node.request('POST', '/cluster/nodes', {
+    node.request('join', {
       proof: proveToken(token),
       secret: sha256('b'),
       name,
@@ -108,7 +112,7 @@ test('a token adds one node, even if several hosts race for it or share their se
   is((await joinAs('c', '10.0.0.3')).error?.code, 'token-used')
   is((await joinAs('a', '10.0.0.1')).error?.code, 'token-used')
   is((await joinAs('b', '10.0.0.2')).node, 2)
-  await node.request('DELETE', '/cluster/nodes/2')
+  await node.request('remove', { node: 2 })
   node.listed.pop()
   is((await joinAs('b', '10.0.0.2')).error?.code, 'token-used')
   equal(readRoster(node.service).added, [])
@@ -123,7 +127,7 @@ test('an operator lists the valid tokens, and a revoked one never works again', 
   const token = (...args: string[]) => finish('cluster', 'token', ...args, '--url', url)
   const listed = JSON.parse(`${(await token('ls', '--json')).out}`)
   equal(
-    listed.map(({ id, isUsed, node }: TokenInfo) => [id, isUsed, node]),
+    listed.map(({ id, isUsed, node }: JoinTokenInfo) => [id, isUsed, node]),
     [
       [unused.id, false, null],
       [fetched.id, true, null],
@@ -146,7 +150,7 @@ test('a token works only in its own cluster', async () => {
   const earlier = await node.invite(undefined, '89abcdef')
   is((await earlier.join('b', '10.0.0.2')).error?.code, 'unknown-token')
   const proof = proveToken({ ...(await node.invite()).token, clusterId: '89abcdef' })
-  is((await node.request('POST', '/cluster/invitation', { proof, secret: sha256('b') })).status, 401)
+  is((await node.request('claimInvitation', { proof, secret: sha256('b') })).status, 401)
 })
 
 test('hosts join one at a time, after all nodes list them, and never get an id that was used', async () => {
@@ -162,12 +166,11 @@ test('hosts join one at a time, after all nodes list them, and never get an id t
     is((await c.join('c', ...addresses)).error.code, 'conflict')
   is((await b.join('b', '10.0.0.9')).error.code, 'conflict')
 
-  for (const _ of [1, 2])
-    equal(await node.request('DELETE', '/cluster/nodes/2'), { status: 200, voters: [1] })
-  is((await node.request('DELETE', '/cluster/nodes/3')).status, 404)
+  for (const _ of [1, 2]) equal(await node.request('remove', { node: 2 }), { status: 200, voters: [1] })
+  is((await node.request('remove', { node: 3 })).status, 404)
   match((await c.join('c', '10.0.0.2')).waitingFor, /^node 1 to reload/)
   node.listed.pop()
-  is((await c.join('c', '10.0.0.2')).status, 202)
+  match((await c.join('c', '10.0.0.2')).waitingFor, /^node 1 to reload/)
   node.listed.push({ nodeid: 3, name: 'c', addresses: { 0: '10.0.0.2' } })
   is((await c.join('c', '10.0.0.2')).node, 3)
 })

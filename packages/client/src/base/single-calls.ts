@@ -1,0 +1,25 @@
+// Typed requests for code that chooses the node itself, such as a probe. All other code uses `connect`.
+
+import type { AdminOperations } from '../types.ts'
+import type { InputOf, ResultOf, ServiceTypes } from './calls.ts'
+import { resultOf } from './errors.ts'
+import type { NodeRequest, NodeResponse } from './node.ts'
+export interface SingleCall<Result> {
+  readonly request: Pick<NodeRequest, 'method' | 'path' | 'body'>
+  /** @throws {ServiceError} the response reports a failure */
+  read(response: NodeResponse): Result
+}
+
+/** Returns the function that prepares the calls of a service whose inputs are objects in plain JSON. */
+export const prepareCallsOf =
+  <Types extends Pick<ServiceTypes, 'commands' | 'queries'>>(namespace: string) =>
+  <Kind extends 'commands' | 'queries', Name extends keyof Types[Kind] & string>(
+    kind: Kind,
+    name: Name,
+    input: InputOf<Types[Kind][Name]>,
+  ): SingleCall<ResultOf<Types[Kind][Name]>> => ({
+    request: { method: 'POST', path: `/${kind}/${namespace}/${name}`, body: input as object | undefined },
+    read: (response) => resultOf<{ readonly result: never }>(response).result,
+  })
+
+export const prepareAdminCall = prepareCallsOf<AdminOperations>('admin')

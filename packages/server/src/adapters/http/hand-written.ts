@@ -1,0 +1,51 @@
+// The option `routes` of a service, for paths and formats that others have defined.
+
+import type { Machine } from '@quorate/core'
+import type { FastifyReply } from 'fastify'
+import type { Dispatcher } from '../../dispatch/dispatcher.ts'
+import type { Instance } from '../../dispatch/services.ts'
+import type { Call } from '../../service/call.ts'
+import type { ServiceNode } from '../../service/service-node.ts'
+import type { RpcCalls } from '../grpc/calls.ts'
+import { HttpPeer, readCall } from './requests.ts'
+import type { Routes } from './schemas.ts'
+
+declare module '../../service/define-service.ts' {
+  interface AdapterOptions<M extends Machine, Context> {
+    /**
+     * Adds hand-written routes, as a fastify plugin whose hooks and parsers apply only to these. Prefer operations. During
+     * an upgrade, a node has only the routes of the newest version.
+     */
+    readonly routes?: (app: Routes, host: RouteHost<M, Context>) => unknown
+  }
+}
+
+/** A service on one node, as its hand-written routes see it. */
+export interface RouteHost<M extends Machine = Machine, Context = unknown> {
+  readonly node: ServiceNode<M>
+  /** The result of the service's `setup`. */
+  readonly context: Context
+  /** Remote procedure calls. To speak gRPC, set `rpc.served`. */
+  readonly rpc: RpcCalls
+  /**
+   * Runs code as that of an operation: with the caller, the header `Idempotency-Key`, `?stale` and the service's
+   * `statuses`. The input of each command must follow from the request alone.
+   */
+  run<Result>(reply: FastifyReply, code: (call: Call<M, Context>) => Result): Promise<Awaited<Result>>
+}
+
+export async function addHandWrittenRoutes(
+  app: Routes,
+  dispatcher: Dispatcher,
+  rpc: RpcCalls,
+): Promise<void> {
+  for (const { instances } of dispatcher.services) {
+    const instance = instances[0] as Instance
+    const { version, node, context } = instance
+    const run: RouteHost['run'] = (reply, code) =>
+      dispatcher.runCode(instance, readCall(new HttpPeer(reply), reply.request), code)
+    await app.register(async (own: Routes) => {
+      await version.routes?.(own, { node, context, rpc, run })
+    })
+  }
+}

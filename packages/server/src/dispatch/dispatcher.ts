@@ -1,0 +1,201 @@
+// The one path of a call: permission, parse, audit, limits, run, encode. Adapters decode a request, and send what comes
+// back. They decide nothing.
+
+import type { Readable } from 'node:stream'
+import type { Identity } from '@quorate/client'
+import type { Codec } from '@quorate/client/base'
+import { plainJson } from '@quorate/client/base'
+import type { Idempotency, Replica } from '@quorate/core'
+import { Scope } from '../access/prefixes.ts'
+import { checkRule } from '../access/rules.ts'
+import type { UserSource } from '../access/users.ts'
+import { isUser } from '../access/users.ts'
+import type { RequestError } from '../errors.ts'
+import type { FairScheduler, Requester } from '../overload/fair-scheduler.ts'
+import type { Call, QueryCall } from '../service/call.ts'
+import type { AnyOperation } from '../service/operation.ts'
+import type { Audit, AuditedRequest } from './audit.ts'
+import { isAudited, pick } from './audit.ts'
+import { CommandCall, ReadCall, versionSwitched } from './call.ts'
+import type { EventStreams } from './event-streams.ts'
+import type { Failures } from './failures.ts'
+import { blameQuery } from './failures.ts'
+import type { Input } from './inputs.ts'
+import { readInput } from './inputs.ts'
+import type { Polls } from './polls.ts'
+import { encodeResult } from './results.ts'
+import type { Instance, OpenService, Target } from './services.ts'
+import { auditRuleOf, findOperation, findRunning, listTargets, ruleOf } from './services.ts'
+import { openWatch } from './watches.ts'
+
+/** The client of a call, as its adapter knows it. */
+export interface Peer extends Pick<QueryCall, 'identity' | 'address' | 'credential' | 'isClosed'> {
+  /** The client in whose turns the call runs: see `FairScheduler`. */
+  readonly client: Requester
+  /** Calls the listener once `isClosed`. Returns a function that removes it. */
+  onClose(listener: () => void): () => void
+}
+
+export interface CallRequest {
+  readonly peer: Peer
+  /** The format of the input and of the result. */
+  readonly codec: Codec
+  /** The input as parsed JSON. */
+  readonly body: unknown
+  readonly isStale: boolean
+  readonly holdMs: number
+  readonly idempotency: Pick<Idempotency, 'key' | 'notAfterMs'> | undefined
+  /** The last position that the client of a watch has received. */
+  readonly position: string | undefined
+}
+
+/** The JSON of a result, or the events of a watch. */
+export type CallResult = string | Buffer | Readable
+
+export interface DispatcherOptions {
+  readonly replica: Replica
+  readonly audit: Audit
+  readonly failures: Failures
+  readonly polls: Polls
+  readonly scheduler: FairScheduler
+  readonly streams: EventStreams
+}
+
+/** A call that has passed all checks. */
+export interface CheckedCall<Operation = AnyOperation> {
+  readonly instance: Instance
+  readonly operation: Operation
+  readonly name: string
+  readonly request: CallRequest
+  readonly input: Input
+}
+
+export class Dispatcher {
+  readonly services: readonly OpenService[]
+  /** By path. */
+  readonly targets: ReadonlyMap<string, Target>
+  readonly #options: DispatcherOptions
+
+  constructor(services: readonly OpenService[], options: DispatcherOptions) {
+    this.services = services
+    this.targets = new Map(services.flatMap(listTargets).map((target) => [target.path, target]))
+    this.#options = options
+  }
+
+  /** Returns the sources of the users who may call a target, or else those of all services. */
+  findUserSources(target?: Target): UserSource[] {
+    const services = target === undefined || target.newest.admitsAllUsers ? this.services : [target.service]
+    return services.flatMap((service) => findRunning(service, this.#options.replica).users ?? [])
+  }
+
+  /** Returns whether an identity is a user of another service, or of another version. */
+  isForeignUser(target: Target, identity: Identity): boolean {
+    return isUser(identity) && !this.findUserSources(target).includes(identity.source)
+  }
+
+  /**
+   * Checks a call, and returns the function that runs it. Call both in the client's turn. The function of a query may be
+   * called again, if its first result had to be dropped.
+   *
+   * @throws {RequestError} from both, for every kind of failure
+   */
+  prepare(target: Target, request: CallRequest): () => Promise<CallResult> {
+    const { audit, failures } = this.#options
+    const { peer } = request
+    const describe = (): AuditedRequest => ({
+      identity: peer.identity,
+      from: peer.address,
+      method: 'POST',
+      url: target.path,
+    })
+    try {
+      const call = this.#check(target, request)
+      const rule = auditRuleOf(call.operation)
+      if (!isAudited(rule, peer.identity)) return () => this.#run(call)
+      const finish = audit.start(describe(), { body: pick(plainJson.encode(call.input.given), rule.fields) })
+      return () => {
+        const result = this.#run(call)
+        result.then(
+          () => finish(200),
+          ({ status }: RequestError) => finish(status),
+        )
+        return result
+      }
+    } catch (error) {
+      const failure = failures.describe(error, { hasKey: request.idempotency !== undefined })
+      if (isAudited(target.audit, peer.identity)) audit.reject(describe(), failure.status)
+      throw failure
+    }
+  }
+
+  /**
+   * Runs the code of a hand-written route as that of a command, with its idempotency key and its outcome.
+   *
+   * @throws {RequestError} for every kind of failure
+   */
+  async runCode<Result>(
+    instance: Instance,
+    request: CallRequest,
+    code: (call: Call) => Result,
+  ): Promise<Awaited<Result>> {
+    const call = new CommandCall(instance, request, null)
+    try {
+      return await code(call)
+    } catch (error) {
+      throw this.#options.failures.describe(error, call.facts)
+    }
+  }
+
+  #check(target: Target, request: CallRequest): CheckedCall {
+    const { identity } = request.peer
+    const { name } = target
+    const instance = findRunning(target.service, this.#options.replica)
+    const operation = findOperation(target, instance)
+    // The adapter has asked the right service, so the group has switched since.
+    if (this.isForeignUser(target, identity)) throw versionSwitched()
+    checkRule(identity, ruleOf(operation))
+    const input = readInput(request, name, operation.input)
+    checkNames(identity, operation, input.parsed)
+    return { instance, operation, name, request, input }
+  }
+
+  async #run(checked: CheckedCall): Promise<CallResult> {
+    const { failures, polls, scheduler } = this.#options
+    const { instance, operation, name, request, input } = checked
+    const isCommand = operation.kind === 'commands'
+    const command = isCommand ? new CommandCall(instance, request, checked) : null
+    try {
+      if (operation.kind === 'watches') return await openWatch({ ...checked, operation }, this.#options)
+      const call = command ?? new ReadCall(instance, request, name)
+      const run = (hold: AbortSignal | null): unknown => {
+        call.hold = hold
+        return operation.run(input.parsed, call as CommandCall)
+      }
+      const value = await (operation.waits
+        ? polls.hold(request.peer, isCommand, limitHold(checked), run)
+        : run(null))
+      command?.noteSuccess()
+      return await scheduler.call(request.peer.client, 'encode', () => encodeResult(checked, value))
+    } catch (error) {
+      const facts = { statuses: instance.version.statuses, codec: request.codec, ...command?.facts }
+      throw failures.describe(isCommand ? error : blameQuery(name, error), facts)
+    }
+  }
+}
+
+/** Checks the names in an input as the machine will see them: a schema may change them. */
+function checkNames(identity: Identity, { names }: AnyOperation, input: unknown): void {
+  if (identity.prefixes === null || typeof names !== 'function') return
+  for (const [kind, found] of Object.entries(names(input)))
+    for (const each of [found].flat()) new Scope(identity, kind).check(each ?? '')
+}
+
+/** A command stops waiting while the group would still accept it. */
+function limitHold({ request: { holdMs, idempotency }, instance: { node } }: CheckedCall): number {
+  if (holdMs === 0 || idempotency?.notAfterMs === undefined) return holdMs
+  const leftMs = idempotency.notAfterMs - node.replica.status.nowMs - commitMs
+  return Math.max(0, Math.min(holdMs, leftMs))
+}
+
+/** Time that the last submission of a waiting command gets to reach the log. */
+const commitMs = 2_000

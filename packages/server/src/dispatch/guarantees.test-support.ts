@@ -1,0 +1,266 @@
+// One service with each operation in both forms, the ways to run it, and the ways to call it.
+
+import { randomUUID } from 'node:crypto'
+import { declareEvents, defineMachine, Table } from '@quorate/core'
+import { pino } from 'pino'
+import { z } from 'zod'
+import { patientLimits } from '../counter.test-support.ts'
+import {
+  addGauges,
+  combineServices,
+  DevGroup,
+  defineService,
+  operationsOf,
+  query,
+  type Service,
+  type ServiceNode,
+} from '../index.ts'
+
+/** How often the schema of a payment has run, and the tokens that `authenticate` has received. */
+export const seen = { parses: 0, tokens: new Set<string>() }
+
+const payment = z.object({
+  account: z.string(),
+  id: z.string().default(randomUUID),
+  amount: z.number().transform((euros) => {
+    seen.parses += 1
+    return euros * 100
+  }),
+})
+
+const settings = z.object({ fee: z.int().default(0) })
+
+const machine = defineMachine({
+  name: 'bank',
+  version: 1,
+  initial: () => ({
+    accounts: new Table<{ cents: number; pin: number }>(),
+    tasks: [] as string[],
+    settings: settings.parse({}),
+  }),
+  events: declareEvents<string>(),
+  rejections: ['overdrawn', 'empty'],
+  inputs: { pay: payment, claim: z.void(), post: z.string() },
+  reducers: {
+    pay({ accounts }, { account, amount }, ctx) {
+      const cents = (accounts.get(account)?.cents ?? 0) + amount
+      if (cents < 0) throw ctx.rejection('overdrawn')
+      if (amount === 1_300) throw new Error('A bug')
+      accounts.set(account, { cents, pin: 1234 })
+      ctx.emit(account)
+      return { cents, pin: 1234 }
+    },
+    post: ({ tasks }, task) => void tasks.push(task),
+    claim({ tasks }, _, ctx) {
+      if (tasks.length === 0) throw ctx.rejection('empty')
+      return tasks.shift() as string
+    },
+    configure: (state, changes: { fee?: number }) => void Object.assign(state.settings, changes),
+  },
+})
+
+const define = operationsOf<typeof machine, number>()
+const balance = z.object({ cents: z.int() })
+const names = ({ account }: { readonly account: string }) => ({ accounts: account })
+const paying = { role: 'client', names, audit: ['account'], result: balance } as const
+const retry = {
+  on: 'empty',
+  when: ({ tasks }: { readonly tasks: readonly string[] }) => tasks.length > 0,
+} as const
+const owner = z.object({ account: z.string() })
+
+/** The versions whose `setup` has not been undone, on all nodes. */
+export const setUp: number[] = []
+
+/** Everything in which two versions differ, although they declare the same names. */
+const ofVersion = (version: number) => ({
+  topics: () => [`version ${version}`],
+  authenticate(token: string) {
+    seen.tokens.add(token)
+    return token === `user-${version}` ? { name: 'eve' } : null
+  },
+  setup(node: Pick<ServiceNode<typeof machine>, 'defer' | 'metrics' | 'shareConfig' | 'submit'>) {
+    setUp.push(version)
+    node.defer(() => setUp.splice(setUp.indexOf(version), 1))
+    addGauges(node.metrics, 'bank_', { version: ['Version', () => version] })
+    node.shareConfig({
+      schema: settings,
+      select: (state) => state.settings,
+      submit: (changes) => node.submit.configure(changes),
+    })
+    return version
+  },
+})
+
+export const bank = defineService({
+  machine,
+  namespace: 'bank',
+  prefixKinds: ['accounts'],
+  ...ofVersion(1),
+  commands: {
+    post: 'client',
+    pay: paying,
+    payLong: define.command({
+      ...paying,
+      input: payment,
+      run: (input, call) => call.submit.pay({ ...input }),
+    }),
+    claim: { role: 'client', retry },
+    claimLong: define.command({
+      role: 'client',
+      retry,
+      input: z.void(),
+      result: z.string(),
+      run: (_, call) => call.submit.claim(),
+    }),
+    payEach: define.command({
+      role: 'client',
+      input: z.array(payment),
+      result: z.array(z.int()),
+      async run(payments, call) {
+        const cents: number[] = []
+        for (const each of payments) cents.push((await call.submit.pay(each)).cents)
+        return cents
+      },
+    }),
+  },
+  queries: {
+    balance: query(owner, ({ accounts }, { account }) => accounts.get(account), {
+      names,
+      result: balance.optional(),
+    }),
+    balanceLong: define.query({
+      role: 'reader',
+      names,
+      input: owner,
+      result: balance.optional(),
+      run: ({ account }, call) => call.read(({ accounts }) => accounts.get(account)),
+    }),
+    context: define.query({
+      role: 'reader',
+      input: z.void(),
+      result: z.int(),
+      run: (_, call) => call.context,
+    }),
+    isEmptied: define.query({
+      role: 'reader',
+      waits: true,
+      input: z.void(),
+      result: z.boolean(),
+      run: (_, call) => call.until(({ accounts }) => accounts.size === 0, Boolean),
+    }),
+  },
+  watches: {
+    accounts: query(z.void(), ({ accounts }) => accounts, { role: 'client', result: balance }),
+    accountsLong: define.watch({
+      role: 'client',
+      input: z.void(),
+      result: balance,
+      open: (_, call) => call.follow(({ accounts }) => accounts),
+    }),
+    paid: define.watch({
+      role: 'reader',
+      input: z.void(),
+      result: z.string(),
+      open(_, call) {
+        const accounts = call.collect<string>()
+        call.subscribe(`version ${call.context}`, accounts.add)
+        return () => accounts.take() ?? [`version ${call.context}`]
+      },
+    }),
+  },
+  events: 'reader',
+})
+
+const nextMachine = defineMachine({
+  ...machine.definition,
+  version: 2,
+  previous: machine,
+  migrate: (old) => ({ ...old, tasks: [...old.tasks] }),
+})
+
+const nextBank = defineService({ ...bank.definition, machine: nextMachine, previous: bank, ...ofVersion(2) })
+
+const vault = defineService({
+  machine,
+  commands: { pay: 'client' },
+  queries: { size: () => 0 },
+  watches: { size: () => 0 },
+  events: 'reader',
+})
+const desk = defineService({
+  ...vault.definition,
+  machine,
+  authenticate: (token) => (token === 'clerk' ? { name: 'eve' } : null),
+})
+
+export const combined = combineServices({ name: 'all', version: 1, parts: { bank, vault, desk } })
+const nextCombined = combineServices({
+  name: 'all',
+  version: 2,
+  previous: combined,
+  parts: { ...combined.parts, bank: nextBank },
+})
+
+/** The first version of a group, and the one that its node 1 has. */
+export const deployments: Readonly<Record<string, readonly [first: Service, next?: Service]>> = {
+  alone: [bank],
+  combined: [combined],
+  'alone, during an upgrade': [bank, nextBank],
+  'combined, during an upgrade': [combined, nextCombined],
+}
+
+export async function deploy(first: Service, next?: Service) {
+  const audit: { readonly url: string; readonly status?: number; readonly body?: object }[] = []
+  const log = pino({}, { write: (line) => void audit.push(...[JSON.parse(line).audit ?? []].flat()) })
+  const group = await DevGroup.open(first, { log, limits: patientLimits, insecure: false })
+  for (const role of ['reader', 'client', 'operator'] as const)
+    await group.createToken(role, { role, token: role })
+  await group.createToken('tenant', { role: 'client', token: 'tenant', prefixes: { accounts: ['own/'] } })
+  const upgrade = async (nodeid: number): Promise<void> => {
+    await group.crash(nodeid)
+    await group.restart(nodeid, next)
+    await Promise.all(group.nodes.map(({ replica }) => replica.ready()))
+  }
+  if (next !== undefined) await upgrade(1)
+  return { group, audit, upgrade }
+}
+
+export interface RawCall {
+  readonly url: string
+  readonly path: string
+  readonly token: string
+  readonly input?: unknown
+  readonly headers?: object
+}
+
+export const post = (
+  { url, path, token, input, headers }: RawCall,
+  signal: AbortSignal | null = null,
+): Promise<Response> =>
+  fetch(url + path, {
+    method: 'POST',
+    headers: { authorization: `Bearer ${token}`, 'content-type': 'application/json', ...headers },
+    body: JSON.stringify(input) ?? '',
+    signal,
+  })
+
+/** Returns the result, or else the code and the outcome. */
+function summarize(json: string): unknown {
+  const { result, error } = JSON.parse(json)
+  return error === undefined ? result : `${error.code} ${error.outcome ?? ''}`.trim()
+}
+
+/** Each sends a command or a query once. */
+export const adapters = {
+  http: async (call: RawCall) => summarize(await (await post(call)).text()),
+  async batch({ url, path, token, input, headers }: RawCall) {
+    const body = JSON.stringify(input) ?? ''
+    const calls = [
+      { method: 'POST', path, body, headers: { 'content-type': 'application/json', ...headers } },
+    ]
+    const json = await (await post({ url, path: '/batch', token, input: { calls } })).text()
+    const [response = [0, json]] = JSON.parse(json).responses ?? []
+    return typeof response === 'string' ? response : summarize(response[1])
+  },
+}

@@ -1,0 +1,7 @@
+// Public exports of `@quorate/server/http`: what hand-written routes need.
+
+export { allow } from './adapters/http/access.ts'
+export type {} from './adapters/http/bound-clients.ts'
+export type { RouteHost } from './adapters/http/hand-written.ts'
+export { idempotencyHeaders } from './adapters/http/idempotency.ts'
+export { failures, type Routes } from './adapters/http/schemas.ts'

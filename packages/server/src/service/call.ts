@@ -1,0 +1,108 @@
+// One call of an operation, as the operation's code sees it. dispatch/call.ts implements it.
+
+import type { Identity, Page } from '@quorate/client'
+import type { Caller, Commands, EventOf, Machine, Schema, StateOf } from '@quorate/core'
+import type { Scope } from '../access/prefixes.ts'
+import type { Followed, OutputOf } from './operation.ts'
+import type { PageEntry, PageInput } from './pages.ts'
+import type { ServiceNode } from './service-node.ts'
+import type { Listener } from './topics.ts'
+/** The commands of a machine, with the inputs that their reducers get. */
+export type ParsedCommands<M> = {
+  readonly [Name in keyof Commands<M>]: M extends {
+    readonly definition: { readonly inputs: { readonly [Key in Name]: infer Input extends Schema } }
+  }
+    ? Commands<M>[Name] extends (...input: never) => infer Result
+      ? (input: OutputOf<Input>) => Result
+      : never
+    : Commands<M>[Name]
+}
+
+/** The call of a query. */
+export interface QueryCall<M extends Machine = Machine, Context = unknown, Scopes extends string = never> {
+  readonly node: ServiceNode<M>
+  /** The result of the service's `setup` on this node. */
+  readonly context: Context
+  /** The authenticated client. */
+  readonly identity: Identity
+  /** The client as reducers see it. */
+  readonly caller: Caller
+  /** IP address of the client, or `socket` if it uses the operator's socket. */
+  readonly address: string
+  /** SHA-256 of the group's token or certificate that the client has presented; otherwise `null`. */
+  readonly credential: string | null
+  /** True once the client has disconnected, or its credential has ended. */
+  readonly isClosed: boolean
+  /** True if the client accepts this node's own state, which may be out of date. */
+  readonly isStale: boolean
+
+  /** Returns the names of a kind, such as `locks`, that the caller may use. Name the kind in `operationsOf`. */
+  scope(kind: Scopes): Scope
+
+  /** Reads as `ServiceNode.read` does, or from this node's own state if `isStale`. */
+  read<T>(select: (state: StateOf<M>) => T): Promise<Awaited<T>>
+
+  /**
+   * Reads one page of a list. The node serves other clients meanwhile.
+   *
+   * @param list returns a table, or the result of its `range`, `prefix` or `where`. Any other list must itself start
+   *   after `input.cursor`, as that of `Scope.list` does
+   * @param show turns a row into an item, or skips it with `undefined`. Default: the row itself
+   */
+  page<Row, Item = Row>(
+    input: PageInput,
+    list: (state: StateOf<M>) => Iterable<PageEntry<Row>>,
+    show?: (row: Row, key: string, state: StateOf<M>) => Item | undefined,
+  ): Promise<Page<NoInfer<Item>>>
+
+  /**
+   * Waits until `isDone` accepts the selected value, or until the client's `holdMs` is over. Returns the value at that
+   * moment. It starts with this node's state, so `submit` or `read` first. To submit a command when the state allows it,
+   * use the option `retry` instead.
+   *
+   * @param topics `select` runs only after events with one of these topics. Default: after each change of the state
+   * @throws {TypeError} the operation does not have `waits: true`
+   */
+  until<T>(
+    select: (state: StateOf<M>) => T,
+    isDone: (value: T) => boolean,
+    topics?: readonly string[],
+  ): Promise<T>
+}
+
+/** The call of a command. */
+export interface Call<M extends Machine = Machine, Context = unknown, Scopes extends string = never>
+  extends QueryCall<M, Context, Scopes> {
+  /** The key that all copies of this call share; `undefined` if the client has sent none. */
+  readonly idempotencyKey: string | undefined
+  /**
+   * Submits a command for the caller. The reducer gets the input as it is: the operation's schema replaces that of the
+   * machine. If the client retries, each submission gets the outcome that the one at its position had at first.
+   */
+  readonly submit: ParsedCommands<M>
+}
+
+/** The call of a watch, which lasts until its stream closes. */
+export interface WatchCall<M extends Machine = Machine, Context = unknown, Scopes extends string = never>
+  extends QueryCall<M, Context, Scopes> {
+  /**
+   * Return this from `open` to report a function of the state, as the short form does. The stream resumes at any node
+   * without a gap. If `select` returns a table, the schema `result` describes its rows.
+   */
+  follow<Value>(select: (state: StateOf<M>) => Value): Followed<Value>
+  /** Tells the node that the feed may have new values. */
+  readonly wake: () => void
+  /** Runs a function when the stream closes, as in `call.defer(replica.subscribe(select, call.wake))`. */
+  defer(end: () => void): void
+  /** Calls the listener for each event with this topic, until the stream closes. */
+  subscribe(topic: string, listener: Listener<EventOf<M>>): void
+  /** Returns a bounded set for news that the state does not show, such as the names of what has changed. */
+  collect<Item>(): Collector<Item>
+}
+
+export interface Collector<Item> {
+  /** Adds an item, and wakes the feed. `null` says that items were missed. */
+  add(item: Item | null): void
+  /** Removes and returns the items. Returns `null` at first, and if some were missed: the client must read the state. */
+  take(): Item[] | null
+}

@@ -1,0 +1,51 @@
+// The events and problems that a service reports to its operators.
+
+import type { GroupEvent, Problem } from '@quorate/client'
+import { formatBytes } from '@quorate/client/base'
+/** An event before it is recorded. */
+export interface NewEvent extends Pick<GroupEvent, 'kind' | 'level' | 'message'> {
+  /** The values in the message, as JSON. Keep them small. */
+  readonly facts?: GroupEvent['facts']
+  /** An error whose stack only the log shows. */
+  readonly error?: unknown
+}
+
+/** A problem as a service reports it. */
+export interface FoundProblem extends Pick<Problem, 'code' | 'message' | 'hint'> {
+  /**
+   * The thing concerned, such as `{ kind: 'jobs', name: 'backup' }`. It tells problems with the same code apart. An
+   * identity with prefixes sees a problem of the group only if it may use this name.
+   */
+  readonly subject?: { readonly kind: string; readonly name: string }
+  /** True if the node or the group does not work. `quorate status` then fails. Default: false. */
+  readonly isCritical?: boolean
+}
+
+/** Returns the current problems. Only the first ten are listed, and up to 100 others are counted. */
+export type FindProblems = () => Iterable<FoundProblem>
+
+export interface ProblemOptions {
+  /**
+   * `group` (the default): the problems follow from the replicated state, so each node finds the same ones. `node`: they
+   * concern this node, which reports them to the others.
+   */
+  readonly scope?: 'group' | 'node'
+}
+
+/**
+ * Returns the problem `KIND-full` if a quota is reached, and `KIND-nearly-full` from 90 % on.
+ *
+ * @param title starts the message, such as `The store`
+ */
+export function checkQuota(
+  kind: string,
+  title: string,
+  bytes: number,
+  bytesMax: number,
+  hint: string,
+): FoundProblem[] {
+  if (bytes < 0.9 * bytesMax) return []
+  const state = bytes < bytesMax ? 'nearly full' : 'full'
+  const message = `${title} is ${state}, with ${formatBytes(bytes)} of ${formatBytes(bytesMax)}`
+  return [{ code: `${kind}-${state.replace(' ', '-')}`, message, hint }]
+}
