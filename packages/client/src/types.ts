@@ -12,9 +12,9 @@ export interface AdminOperations {
       readonly role?: 'reader' | 'client' | 'operator' | 'fencer' | undefined
       readonly prefixes?:
         | {
-            readonly locks?: readonly string[] | undefined
-            readonly keys?: readonly string[] | undefined
             readonly jobs?: readonly string[] | undefined
+            readonly keys?: readonly string[] | undefined
+            readonly locks?: readonly string[] | undefined
           }
         | undefined
       readonly ttlMs?: number | undefined
@@ -29,9 +29,9 @@ export interface AdminOperations {
       readonly role?: 'reader' | 'client' | 'operator' | 'fencer' | undefined
       readonly prefixes?:
         | {
-            readonly locks?: readonly string[] | undefined
-            readonly keys?: readonly string[] | undefined
             readonly jobs?: readonly string[] | undefined
+            readonly keys?: readonly string[] | undefined
+            readonly locks?: readonly string[] | undefined
           }
         | undefined
     }): Delegation
@@ -48,9 +48,9 @@ export interface AdminOperations {
       readonly role?: 'reader' | 'client' | 'operator' | 'fencer' | undefined
       readonly prefixes?:
         | {
-            readonly locks?: readonly string[] | undefined
-            readonly keys?: readonly string[] | undefined
             readonly jobs?: readonly string[] | undefined
+            readonly keys?: readonly string[] | undefined
+            readonly locks?: readonly string[] | undefined
           }
         | undefined
       readonly ttlMs?: number | undefined
@@ -327,6 +327,17 @@ export interface StoreOperations {
     }): {
       /** Revision of the store at which the change was made. */
       readonly revision: number
+    }
+    /** Renews the lease of a key. Its revision stays. */
+    renew(input: {
+      readonly key: string
+      readonly condition?: Condition | undefined
+      readonly ttlMs: number
+    }): {
+      /** Revision of the store at which the change was made. */
+      readonly revision: number
+      /** Cluster time at which the key expires, in milliseconds since 1970; `null` if it does not. */
+      readonly expiresAtMs: number | null
     }
     /** Deletes a key. */
     delete(input: { readonly key: string; readonly condition?: Condition | undefined }): {

@@ -23,6 +23,7 @@ import {
   parseListCursor,
 } from './pages.ts'
 import {
+  expiresAtMs,
   folderItem,
   importedKey,
   importedLease,
@@ -32,6 +33,7 @@ import {
   keyContent,
   keyPage,
   keyPut,
+  keyRenewal,
   keyRevision,
   keyTarget,
   keyValue,
@@ -94,6 +96,16 @@ export const commands = {
       checkValue(node, value)
       return submit.put({ key, condition, caller: callerOf(identity), value, ttlMs })
     },
+  }),
+
+  renew: define.command({
+    summary: 'Renews the lease of a key. Its revision stays',
+    role: 'client',
+    names,
+    input: keyRenewal,
+    result: z.object({ revision: modRevision, expiresAtMs }),
+    run: ({ key, condition, ttlMs }, { identity, submit }) =>
+      submit.renew({ key: encodeKey(key), condition, caller: callerOf(identity), ttlMs }),
   }),
 
   delete: define.command({

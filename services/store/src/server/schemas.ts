@@ -65,11 +65,15 @@ export const hasOneLease = (put: { ttlMs?: number | undefined; keepLease?: boole
 
 export const leaseRule = 'ttlMs and keepLease exclude each other. Give only one of them'
 
+const ttlMs = z.int().min(1).max(ttlMsMax).describe('Time until the key expires, in milliseconds')
+
+export const keyRenewal = strict({ ...keyTarget.shape, ttlMs })
+
 export const keyPut = strict({
   ...keyTarget.shape,
   value: text,
   encoding,
-  ttlMs: z.int().min(1).max(ttlMsMax).optional().describe('Time until the key expires, in milliseconds'),
+  ttlMs: ttlMs.optional(),
   keepLease: z.boolean().optional().describe(keepLeaseMeaning),
 })
   .refine(isEncoded, encodingRule)
