@@ -60,9 +60,6 @@ export default defineConfig({
     rolldownOptions: { checks: { bundlerTimings: false } },
   },
   server: {
-    proxy: {
-      '^/(status|identity|log|locks|sessions|events|keys|watch|jobs|runs|schedule|operator|machine|commands|openapi)\\b':
-        target,
-    },
+    proxy: { '^/(commands/|queries/|watches/|openapi.json)': target },
   },
 })

@@ -1,15 +1,13 @@
 // The attempts of a run, each with its own output as it is written.
 
-import type { AttemptInfo, JobsOperations, RunDetails } from '@quorate/client'
-import type { ResultOf } from '@quorate/client/base'
+import type { AttemptInfo, RunDetails } from '@quorate/client'
 import type { JSX } from 'preact'
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
 import { At, Search } from './components.tsx'
 import { useKept } from './drafts.tsx'
 import { number, timeTaken } from './format.ts'
-import { now, useEvents } from './group.ts'
+import { now, useWatch } from './group.ts'
 import { words } from './job-words.ts'
-import { jobs } from './operations.ts'
 import { type Piece, splitOutput } from './terminal-text.ts'
 
 /** Maximum number of characters to show. The nodes do not keep more either. */
@@ -25,12 +23,11 @@ interface Output {
 function useOutput(run: number): Output {
   const [output, setOutput] = useState<Output>({ text: '', end: 0 })
   const [isOver, setIsOver] = useState(false)
-  useEvents(isOver ? null : jobs.watch('output', { run }), {
+  useWatch(({ jobs }) => jobs.watch.output, isOver ? null : { run }, {
     open() {
       setOutput({ text: '', end: 0 })
     },
-    event(name, item: ResultOf<JobsOperations['watches']['output']>) {
-      if (name !== 'item') return
+    receive(item) {
       if (item.type === 'end') setIsOver(true)
       else setOutput(({ text }) => ({ text: (text + item.text).slice(-outputMax), end: item.end }))
     },

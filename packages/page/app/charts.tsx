@@ -5,7 +5,7 @@ import type { JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import uPlot from 'uplot'
 import { clock, latency, number } from './format.ts'
-import { isShown, nodes, status, useResponse } from './group.ts'
+import { isShown, nodes, status, useQuery } from './group.ts'
 import { scheme } from './theme.ts'
 
 const shownMs = 600_000
@@ -38,7 +38,7 @@ const reportOf = ({ node, nodes }: Status) => nodes.find((report) => report.node
 /** Returns the samples of the last ten minutes, and follows the reports of the node in use. */
 function useSamples(): readonly Sample[] {
   // A hidden page receives no reports, so it asks for the history again when it is shown.
-  const { data } = useResponse<readonly Sample[]>('status/history', `${nodes.url.value} ${isShown.value}`)
+  const { data } = useQuery(({ admin }) => admin.query.load, undefined, `${nodes.url.value} ${isShown.value}`)
   const [samples, setSamples] = useState<readonly Sample[]>([])
   useEffect(() => setSamples(data ?? []), [data])
   const latest = status.value

@@ -1,5 +1,6 @@
 // A form for each command that a service exposes. The OpenAPI document has their roles and schemas.
 
+import { plainJson, resultOf, ServiceCalls } from '@quorate/client/base'
 import type { JSX } from 'preact'
 import { useId, useState } from 'preact/hooks'
 import { linkTo } from './address.ts'
@@ -14,7 +15,8 @@ import {
 import { EditorForm, Problem } from './components.tsx'
 import { useDraft } from './drafts.tsx'
 import { brief, full, number } from './format.ts'
-import { denialOf, type Fetched, status, useCommand, useResponse } from './group.ts'
+import { denialOf, type Fetched, status, useCommand, useQuery } from './group.ts'
+import type { Call, Query } from './requests.ts'
 import { findJsonProblem, ValueField } from './value-field.tsx'
 
 export interface ExposedCommand {
@@ -33,12 +35,20 @@ interface OpenApi {
   readonly paths: Readonly<Record<string, { readonly post?: Operation }>>
 }
 
+const readOpenApi: Query<undefined, OpenApi> =
+  ({ nodes }) =>
+  async (_, { signal }) =>
+    resultOf(await nodes.ask(() => ({ method: 'GET', path: '/openapi.json' }), { signal }))
+
+/** These commands manage the group, and are no part of a user's service. */
+const isAdministrative = (name: string): boolean => /^(admin|cluster)\//.test(name)
+
 export function useCommands(): Fetched<readonly ExposedCommand[]> {
   // During an upgrade, another node may have other commands.
-  const { data, error } = useResponse<OpenApi>('openapi.json', status.value?.node)
+  const { data, error } = useQuery(readOpenApi, undefined, status.value?.node)
   const commands = Object.entries(data?.paths ?? {}).flatMap(([path, { post }]) => {
     const [, name] = /^\/commands\/([\w/-]+)$/.exec(path) ?? []
-    if (name === undefined || post === undefined) return []
+    if (name === undefined || post === undefined || isAdministrative(name)) return []
     return [{ name, role: post['x-role'], schema: post.requestBody?.content['application/json']?.schema }]
   })
   return { data: data && commands, error }
@@ -53,7 +63,7 @@ export function CommandForm({
   /** The form continues to show what was submitted last. */
   const [submitted, setSubmitted] = useState<FieldValues>(new Map())
   const { inputs = submitted } = draft.edits
-  const [response, setResponse] = useState<{ readonly result?: unknown }>()
+  const [response, setResponse] = useState<{ readonly result: unknown }>()
   const { run, error, isRunning } = useCommand()
   const fields = schema === undefined ? [] : listFields(schema)
   const read = ({ path }: InputField): string => inputs.get(nameField(path)) ?? ''
@@ -61,13 +71,11 @@ export function CommandForm({
   const denial = denialOf(role)
   const submit = (): void => {
     const input = schema && buildInput(schema, inputs)
-    const body = input !== undefined && {
-      headers: { 'content-type': 'application/json' },
-      body: JSON.stringify(input),
-    }
+    const command: Call<unknown> = ({ nodes }) =>
+      new ServiceCalls(nodes, undefined, { codec: plainJson }).submit(name, input)
     setResponse(undefined)
-    void run(`commands/${name}`, { method: 'POST', ...body }, (given: object) => {
-      setResponse(given)
+    void run(command, (result) => {
+      setResponse({ result })
       setSubmitted(inputs)
       draft.markSaved()
       return `Applied ${name}.`

@@ -1,14 +1,14 @@
 // Small parts that several tabs use.
 
-import type { ChangePage, LogRecord, ServiceError, StateChange } from '@quorate/client'
+import type { LogRecord, ServiceError, StateChange } from '@quorate/client'
 import { structuredPatch } from 'diff'
 import type { ButtonHTMLAttributes, ComponentChildren, JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { linkTo } from './address.ts'
 import { dayAndTime, duration, exactTime, full, number } from './format.ts'
-import { denialOf, now, useCommand, useResponse } from './group.ts'
+import { denialOf, now, useCommand, useQuery } from './group.ts'
 import { untag } from './plain-values.ts'
-import type { RequestOptions } from './requests.ts'
+import type { Call } from './requests.ts'
 
 /** Shows how long ago something happened, or how soon it will happen. The exact time appears on hover. */
 export function Moment({ ms }: { readonly ms: number }): JSX.Element {
@@ -151,7 +151,7 @@ export function Confirm({
 }: {
   readonly title: string
   readonly action: string
-  readonly command: RequestOptions & { readonly path: string }
+  readonly command: Call<unknown>
   readonly done: string
   /** @param isDone whether the action was carried out */
   onClose(isDone: boolean): void
@@ -159,8 +159,7 @@ export function Confirm({
 }): JSX.Element {
   const { run, error, isRunning } = useCommand()
   const act = async (): Promise<void> => {
-    const { path, ...options } = command
-    if (await run(path, options, done)) onClose(true)
+    if (await run(command, done)) onClose(true)
   }
   return (
     <Dialog title={title} onClose={() => onClose(false)}>
@@ -307,12 +306,8 @@ export function Changes({
   readonly revision: unknown
 }): JSX.Element {
   const denial = denialOf('operator')
-  const query = new URLSearchParams({
-    path: JSON.stringify(path),
-    limit: '20',
-    ...(before && { before: `${before}` }),
-  })
-  const { data, error } = useResponse<ChangePage>(denial === null ? `log/changes?${query}` : null, revision)
+  const input = denial === null ? { path, limit: 20, before } : null
+  const { data, error } = useQuery(({ admin }) => admin.query.logChanges, input, revision)
   if (denial !== null) return <p class="hint">{denial}</p>
   if (data === undefined) return <Problem error={error} />
   return (

@@ -2,11 +2,11 @@
 
 import type { GroupEvent, ServiceError } from '@quorate/client'
 import type { JSX } from 'preact'
-import { useRef, useState } from 'preact/hooks'
+import { useState } from 'preact/hooks'
 import { Problem, Search } from './components.tsx'
 import { useKept } from './drafts.tsx'
 import { clock, exactTime, timeTaken } from './format.ts'
-import { status, useEvents } from './group.ts'
+import { status, useWatch } from './group.ts'
 import { Links } from './problems.tsx'
 import { findEventSubjects, rewordHints } from './subjects.ts'
 
@@ -21,17 +21,9 @@ export function Events(): JSX.Element {
   const [error, setError] = useState<ServiceError>()
   const [search, setSearch] = useKept('event search', '')
   const [isWarningsOnly, setIsWarningsOnly] = useKept('warnings only', false)
-  // Each stream starts with all events that its node has kept.
-  const isFirst = useRef(true)
-  useEvents('timeline/events', {
-    open: () => {
-      isFirst.current = true
-    },
-    event: (_, added: GroupEvent[]) => {
-      const startsOver = isFirst.current
-      isFirst.current = false
-      setEvents((old) => [...added.toReversed(), ...(startsOver ? [] : (old ?? []))].slice(0, keptMax))
-    },
+  useWatch(({ admin }) => admin.watch.timeline, undefined, {
+    receive: ({ isFirst, events: added }) =>
+      setEvents((old) => [...added.toReversed(), ...(isFirst ? [] : (old ?? []))].slice(0, keptMax)),
     rejected: setError,
   })
   const shown = (events ?? []).filter(

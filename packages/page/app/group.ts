@@ -1,10 +1,17 @@
 // State that all parts of the page share, such as the group's status, and hooks for requests to the nodes.
 
 import { computed, effect, signal } from '@preact/signals'
-import { type Identity, ServiceError, type Status } from '@quorate/client'
+import type { Identity, ServiceError, Status } from '@quorate/client'
 import { useEffect, useRef, useState } from 'preact/hooks'
-import { stale } from './operations.ts'
-import { type Follower, isTemporary, type RequestOptions, Requests, retryMs } from './requests.ts'
+import {
+  type Call,
+  type Follower,
+  isTemporary,
+  type Query,
+  Requests,
+  retryMs,
+  type Watch,
+} from './requests.ts'
 
 const tokenName = 'quorate-token'
 
@@ -57,9 +64,14 @@ export function followGroup(): void {
   effect(() => {
     if (!isFollowing.value) return undefined
     heardAtMs = performance.now()
-    return nodes.follow('status/events', { open: identify, event: receive, rejected }, statusSilenceMs)
+    return nodes.follow(
+      ({ admin }) => admin.watch.status,
+      undefined,
+      { open: identify, receive, rejected },
+      statusSilenceMs,
+    )
   })
-  function receive(_: string, report: Status, url: string): void {
+  function receive(report: Status, url: string): void {
     heardAtMs = performance.now()
     isDisconnected.value = false
     const before = status.peek()
@@ -85,15 +97,17 @@ function otherUrls({ node: own, nodes: reports }: Status): string[] {
 }
 
 function identify(): void {
-  void nodes.ask<Identity>('identity').then(
-    (response) => {
-      identity.value = response
-    },
-    // Without an identity, the page offers all actions, and the nodes reject those that are not allowed.
-    () => {
-      identity.value ??= null
-    },
-  )
+  void nodes
+    .query(({ admin }) => admin.query.identity, undefined)
+    .then(
+      (response) => {
+        identity.value = response
+      },
+      // Without an identity, the page offers all actions, and the nodes reject those that are not allowed.
+      () => {
+        identity.value ??= null
+      },
+    )
 }
 
 function rejected(error: ServiceError): void {
@@ -159,41 +173,51 @@ export interface Fetched<T> {
 }
 
 interface LastRequest {
-  readonly path: string | null
+  readonly key: string
   readonly revision: unknown
   isPending: boolean
 }
 
 /**
- * Returns the response to a GET, and asks again whenever `revision` changes, or after a temporary error. An error does
- * not remove older data.
+ * Returns the result of a query. Asks again if the input or `revision` changes, and after a temporary error. An error
+ * does not remove older data.
  *
- * @param path `null` sends no request
- * @param ask sends the request. Passing another function does not repeat the request
+ * @param query must select the same query in each render
+ * @param input `null` sends no request
  */
-export function useResponse<T>(
-  path: string | null,
+export function useQuery<Input, Result>(
+  query: Query<Input, Result>,
+  input: NoInfer<Input> | null,
   revision: unknown = 0,
-  ask: (path: string, signal: AbortSignal) => Promise<T> = read,
+): Fetched<Result> {
+  return useLoaded(input, revision, (given, signal) => nodes.query(query, given, signal))
+}
+
+/** Like `useQuery`, for data that takes several requests. Passing another `load` does not repeat them. */
+export function useLoaded<Input, T>(
+  input: Input | null,
+  revision: unknown,
+  load: (input: Input, signal: AbortSignal) => Promise<T>,
 ): Fetched<T> {
-  const [response, setResponse] = useState<Fetched<T> & { readonly path?: string }>({})
-  const last = useRef<LastRequest>({ path, revision, isPending: true })
+  const key = JSON.stringify({ input })
+  const [response, setResponse] = useState<Fetched<T> & { readonly key?: string }>({})
+  const last = useRef<LastRequest>({ key, revision, isPending: true })
   const { isPending } = last.current
   // A new revision waits until the previous request has its response. Otherwise, frequent changes would abort each
   // request.
-  if (last.current.path !== path || (!isPending && last.current.revision !== revision))
-    last.current = { path, revision, isPending: true }
+  if (last.current.key !== key || (!isPending && last.current.revision !== revision))
+    last.current = { key, revision, isPending: true }
   const request = last.current
   useEffect(() => {
-    if (path === null) return undefined
+    if (input === null) return undefined
     const end = new AbortController()
     const settle = (next: Fetched<T>): void => {
       if (end.signal.aborted) return
       request.isPending = false
-      setResponse((before) => ({ ...(before.path === path && before), ...next, path }))
+      setResponse((before) => ({ ...(before.key === key && before), ...next, key }))
     }
     const send = (): void =>
-      void ask(path, end.signal).then(
+      void load(input, end.signal).then(
         (data) => settle({ data, error: undefined }),
         (error) => {
           settle({ error })
@@ -207,39 +231,33 @@ export function useResponse<T>(
       end.abort()
     }
   }, [request])
-  return response.path === path ? response : {}
+  return response.key === key ? response : {}
 }
 
-/** Like `useResponse`, but returns the last response until the next one arrives, even if `path` has changed. */
-export function useLastResponse<T>(...request: Parameters<typeof useResponse<T>>): Fetched<T> {
-  const response = useResponse<T>(...request)
+/** Keeps the last data until the next response arrives, even if the input has changed. */
+export function useLast<T>(response: Fetched<T>): Fetched<T> {
   const [last, setLast] = useState(response.data)
   if (response.data !== undefined && response.data !== last) setLast(response.data)
   return { ...response, data: response.data ?? last }
-}
-
-/** Sends a GET request or a query. If the node has no majority, returns the last state that it knew. */
-export async function read<T>(path: string, signal: AbortSignal): Promise<T> {
-  return nodes.ask<T>(path, { signal }).catch((error) => {
-    if (!(error.cause instanceof ServiceError)) throw error
-    return nodes.ask<T>(stale(path), { signal }).catch(() => {
-      throw error
-    })
-  })
 }
 
 export interface Command {
   readonly isRunning: boolean
   readonly error: ServiceError | undefined
   /**
-   * Sends a request that changes something. If it succeeds, returns true and shows the notice `done`, which can depend
-   * on the response.
+   * Submits a command. If it succeeds, returns true and shows the notice `done`, which can depend on the result.
+   *
+   * @param only URL of the only node that may receive the command
    */
-  run<T>(path: string, options: RequestOptions, done: string | ((response: T) => string)): Promise<boolean>
+  run<Result>(
+    command: Call<Result>,
+    done: string | ((result: Result) => string),
+    only?: string,
+  ): Promise<boolean>
 }
 
 /** Number of commands of this page that have succeeded. */
-const commandsDone = signal(0)
+export const commandsDone = signal(0)
 
 export function useCommand(): Command {
   const [state, setState] = useState<Pick<Command, 'isRunning' | 'error'>>({
@@ -248,17 +266,13 @@ export function useCommand(): Command {
   })
   return {
     ...state,
-    async run<T>(
-      path: string,
-      options: RequestOptions,
-      done: string | ((response: T) => string),
-    ): Promise<boolean> {
+    async run(command, done, only) {
       setState({ isRunning: true, error: undefined })
       try {
-        const response = await nodes.ask<T>(path, options)
+        const result = await nodes.submit(command, only)
         setState({ isRunning: false, error: undefined })
         commandsDone.value += 1
-        notice.value = typeof done === 'string' ? done : done(response)
+        notice.value = typeof done === 'string' ? done : done(result)
         return true
       } catch (error) {
         setState({ isRunning: false, error: error as ServiceError })
@@ -268,30 +282,34 @@ export function useCommand(): Command {
   }
 }
 
-/** Follows a stream while the component and the page are shown. */
-export function useEvents(path: string | null, follower: Follower): void {
+/** Follows a watch while the component and the page are shown, unless the input is `null`. */
+export function useWatch<Input, Value>(
+  watch: Watch<Input, Value>,
+  input: NoInfer<Input> | null,
+  follower: Follower<Value>,
+): void {
   const latest = useRef(follower)
   latest.current = follower
   const isActive = isShown.value
   useEffect(() => {
-    if (path === null || !isActive) return undefined
-    return nodes.follow(path, {
+    if (input === null || !isActive) return undefined
+    return nodes.follow(watch, input, {
       open: () => latest.current.open?.(),
-      event: (...event) => latest.current.event(...event),
+      receive: (value, url) => latest.current.receive(value, url),
       rejected: (error) => latest.current.rejected?.(error),
     })
-  }, [path, isActive])
+  }, [JSON.stringify(input), isActive])
 }
 
 /**
  * Returns a number that grows when a stream reports something, but at most once in `pauseMs`. It grows immediately
  * after the user's own commands.
  */
-export function useNews(path: string | null, pauseMs = 500): number {
+export function useNews<Input>(watch: Watch<Input, unknown>, input: NoInfer<Input>, pauseMs = 500): number {
   const [news, setNews] = useState(0)
   const timer = useRef<ReturnType<typeof setTimeout> | undefined>(undefined)
-  useEvents(path, {
-    event() {
+  useWatch(watch, input, {
+    receive() {
       timer.current ??= setTimeout(() => {
         timer.current = undefined
         setNews((count) => count + 1)
@@ -302,6 +320,6 @@ export function useNews(path: string | null, pauseMs = 500): number {
 }
 
 /** Like `useNews`, for data whose changes no stream reports. The number grows every two seconds. */
-export const usePulse = (): number => useNews(null) + pulse.value
+export const usePulse = (): number => commandsDone.value + pulse.value
 
 const pulse = computed(() => Math.floor(now.value / 2_000))

@@ -1,6 +1,6 @@
 // The editor of a job. A new job needs only a name and a command. Everything else is folded away, or has a default.
 
-import type { JobDetails, JobSpec, Schedule as Plan } from '@quorate/client'
+import type { JobDetails, JobSpec } from '@quorate/client'
 import type { ComponentChildren, JSX } from 'preact'
 import { useEffect, useId, useRef, useState } from 'preact/hooks'
 import { linkBeside, linkTo, show } from './address.ts'
@@ -15,7 +15,7 @@ import {
   now,
   prefixesOf,
   useCommand,
-  useResponse,
+  useQuery,
 } from './group.ts'
 import {
   edited,
@@ -29,7 +29,6 @@ import {
 import { shownTimes, Times } from './job-tools.tsx'
 import { events, nextTimes, whenOf } from './job-words.ts'
 import { applyEdit, withLineFeeds } from './line-ends.ts'
-import { jobs } from './operations.ts'
 
 const scheduleTitles: Readonly<Record<Schedule, string>> = {
   every: 'Every …',
@@ -90,15 +89,15 @@ export function NewJob({
   /** Name of the job to copy; may be empty. */
   readonly template: string
 }): JSX.Element {
-  const { data } = useResponse<JobDetails>(template === '' ? null : jobs.query('get', { job: template }))
+  const { data } = useQuery(({ jobs }) => jobs.query.get, template === '' ? null : { job: template })
   const form = useDraft<Edits>(linkTo('new-job', template), 'new job')
   const { name = template || (prefixesOf('jobs')[0] ?? '') } = form.edits
   const { run, error, isRunning } = useCommand()
   const field = useRef<HTMLInputElement>(null)
   useEffect(() => field.current?.focus(), [])
   const create = async (spec: JobSpec): Promise<void> => {
-    const put = jobs.command('put', { job: name, spec, condition: 'absent' })
-    if (!(await run(put, {}, `Created ${name}.`))) return
+    const input = { job: name, spec, condition: 'absent' } as const
+    if (!(await run(({ jobs }) => jobs.submit.put(input), `Created ${name}.`))) return
     form.discard()
     show(linkTo('jobs', name), true)
   }
@@ -144,8 +143,8 @@ export function EditJob({ job: { name, spec, revision } }: { readonly job: JobDe
   const { run, error, isRunning } = useCommand()
   const form = useDraft<Edits>(linkTo('jobs', name, 'edit'), `job ${name}`, revision)
   const save = async (next: JobSpec): Promise<void> => {
-    const put = jobs.command('put', { job: name, spec: next, condition: form.from })
-    if (!(await run(put, {}, `Saved ${name}.`))) return
+    const input = { job: name, spec: next, condition: form.from }
+    if (!(await run(({ jobs }) => jobs.submit.put(input), `Saved ${name}.`))) return
     form.discard()
     show(linkBeside(name), true)
   }
@@ -433,7 +432,7 @@ function HandlerFields({ draft }: { readonly draft: Draft }): JSX.Element {
 
 /** Returns the names of all users, tags or handlers that the nodes offer. */
 function useLabels(kind: 'user' | 'tag' | 'handler'): readonly string[] {
-  const { data } = useResponse<Plan>(jobs.query('schedule', { limit: 1 }))
+  const { data } = useQuery(({ jobs }) => jobs.query.schedule, { limit: 1 })
   const labels = data?.nodes.flatMap((node) => node.labels) ?? []
   return [
     ...new Set(

@@ -1,17 +1,16 @@
 // The scheduled jobs: a list of them, a timeline, and each job with its history.
 
-import type { JobDetails, JobInfo, JobTotals, RunInfo } from '@quorate/client'
+import type { JobDetails, JobInfo, RunInfo } from '@quorate/client'
 import type { FunctionComponent, JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { linkBeside, linkTo, linkToSubject, route, show } from './address.ts'
 import { Confirm, Empty, Moment, Problem, RoleButton, Split } from './components.tsx'
 import { useKept } from './drafts.tsx'
 import { dayAndTime, full, number, timeTaken } from './format.ts'
-import { isRestricted, mayUse, now, useCommand, useNews, useResponse } from './group.ts'
+import { isRestricted, mayUse, now, useCommand, useNews, useQuery } from './group.ts'
 import { EditJob, NewJob } from './job-form.tsx'
 import { JobTools, Times, viewOf } from './job-tools.tsx'
 import { rulesOf, whenOf, whereOf, words } from './job-words.ts'
-import { jobs } from './operations.ts'
 import { PagedRows } from './paged-rows.tsx'
 import { durationOf, Mark, RunList, RunRow, RunView, StartButton } from './runs.tsx'
 import { Timeline } from './timeline.tsx'
@@ -28,7 +27,7 @@ export function Jobs(): JSX.Element {
   const [name, job = '', run = ''] = route.value
   const view = viewOf(route.value)
   const List: FunctionComponent<ViewProps> = views[view]
-  const news = useNews(jobs.watch('changes', undefined), 1_000)
+  const news = useNews(({ jobs }) => jobs.watch.changes, undefined, 1_000)
   return (
     <Split
       back={`#/${view}`}
@@ -63,7 +62,8 @@ function JobList({ news }: ViewProps): JSX.Element {
       <PagedRows
         label="Jobs"
         list="jobs"
-        target={(page) => jobs.query('list', { text, state: state || undefined, ...page })}
+        query={({ jobs }) => jobs.query.list}
+        input={{ text, state: state || undefined }}
         news={news}
         columns={['Job', 'When', 'Next', <span title={marksMeaning}>Last runs</span>]}
         empty={
@@ -135,7 +135,7 @@ function Totals({
   filter,
   onChoose,
 }: ViewProps & { readonly filter: Filter; onChoose(filter: Filter): void }): JSX.Element {
-  const { data, error } = useResponse<JobTotals>(jobs.query('totals', undefined), news)
+  const { data, error } = useQuery(({ jobs }) => jobs.query.totals, undefined, news)
   if (data === undefined || (data.jobs === 0 && filter === '')) return <Problem error={error} />
   return (
     <div class="totals">
@@ -167,7 +167,7 @@ function JobView({
   readonly run: string
   readonly news: number
 }): JSX.Element {
-  const { data: job, error } = useResponse<JobDetails>(jobs.query('get', { job: name }), news)
+  const { data: job, error } = useQuery(({ jobs }) => jobs.query.get, { job: name }, news)
   const isMissing = error?.code === 'not-found'
   if (job === undefined || isMissing)
     return isMissing ? <p class="empty">There is no job “{name}”.</p> : <Problem error={error} />
@@ -202,8 +202,7 @@ function Actions({
   const [isDeleting, setIsDeleting] = useState(false)
   const pause = (): unknown =>
     run(
-      jobs.command('pause', { job: name, paused: !isPaused }),
-      {},
+      ({ jobs }) => jobs.submit.pause({ job: name, paused: !isPaused }),
       `${isPaused ? 'Resumed' : 'Paused'} ${name}.`,
     )
   return (
@@ -234,7 +233,7 @@ function Actions({
         <Confirm
           title={`Delete “${name}”?`}
           action="Delete the job"
-          command={{ path: jobs.command('delete', { job: name }) }}
+          command={({ jobs }) => jobs.submit.delete({ job: name })}
           done={`Deleted ${name}.`}
           onClose={(isDone) => {
             setIsDeleting(false)
@@ -258,8 +257,9 @@ function Facts({ job }: { readonly job: JobDetails }): JSX.Element {
   const { name, spec, by, changedMs, isPaused, next, nodes, runs } = job
   const rules = rulesOf(spec)
   const { after = '*' } = spec
-  const { error } = useResponse(
-    after === '*' || !mayUse('jobs', after) ? null : jobs.query('get', { job: after }),
+  const { error } = useQuery(
+    ({ jobs }) => jobs.query.get,
+    after === '*' || !mayUse('jobs', after) ? null : { job: after },
     job,
   )
   return (

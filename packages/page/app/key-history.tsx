@@ -1,13 +1,12 @@
 // The history of a key, from the store. Each change can be reverted.
 
-import { decodeValue, type KeyRevision } from '@quorate/client'
+import type { KeyRevision } from '@quorate/client'
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { formatHex, isBinary, toBytes } from './binary.ts'
 import { Difference, Moment, Problem, SureButton } from './components.tsx'
 import { bytes } from './format.ts'
-import { useCommand, useResponse } from './group.ts'
-import { store } from './operations.ts'
+import { useCommand, useLoaded } from './group.ts'
 import { readPages } from './paged-rows.tsx'
 
 const shownAtFirst = 20
@@ -24,24 +23,23 @@ export function History({
 }): JSX.Element {
   const [shown, setShown] = useState(shownAtFirst)
   const { run, error: rejection, isRunning } = useCommand()
-  const target = (page: object): string =>
-    store.query('history', { ...page, key: name, limit: shownAtFirst + 1 })
   // The last change that is shown needs the one before it.
-  const { data, error } = useResponse(target({}), `${revision} ${shown}`, (_, signal) =>
-    readPages<KeyRevision>(target, shown + 1, signal),
+  const { data, error } = useLoaded(name, `${revision} ${shown}`, (key, signal) =>
+    readPages(({ store }) => store.query.history, { key, limit: shownAtFirst + 1 }, shown + 1, signal),
   )
   if (data === undefined) return <Problem error={error} />
   const changes = data.items
 
   const restore = async ({ value, encoding }: Content): Promise<void> => {
     const [last] = changes as readonly [KeyRevision]
-    const headers = last.value === null ? { 'if-none-match': '*' } : { 'if-match': `"${last.revision}"` }
-    const request =
-      value === null
-        ? ({ method: 'DELETE' } as const)
-        : ({ method: 'PUT', body: decodeValue({ value, encoding }) } as const)
-    const query = value === null ? '' : '?keepLease=true'
-    await run(`keys/${encodeURIComponent(name)}${query}`, { ...request, headers }, `Reverted ${name}.`)
+    const target = { key: name, condition: last.value === null ? 'absent' : last.revision } as const
+    await run(
+      ({ store }) =>
+        value === null
+          ? store.submit.delete(target)
+          : store.submit.put({ ...target, value, encoding, keepLease: true }),
+      `Reverted ${name}.`,
+    )
     onReverted()
   }
   return (

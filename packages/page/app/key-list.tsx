@@ -1,6 +1,5 @@
 // The tree of keys. The page loads only the open folders, so the size of the store does not matter.
 
-import type { FolderItem } from '@quorate/client'
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { linkToSubject, route, show, subject } from './address.ts'
@@ -8,9 +7,8 @@ import { formatHex, isBinary, toBytes } from './binary.ts'
 import { Empty, Problem, RoleButton, Search } from './components.tsx'
 import { useKept } from './drafts.tsx'
 import { number } from './format.ts'
-import { isRestricted, prefixesOf, useLastResponse, useNews, usePulse } from './group.ts'
+import { commandsDone, isRestricted, prefixesOf, useLast, useLoaded, usePulse } from './group.ts'
 import { type Folders, foldersOf, type KeyRow, listRows } from './key-tree.ts'
-import { store } from './operations.ts'
 import { readPages } from './paged-rows.tsx'
 import { Rows } from './rows.tsx'
 
@@ -26,19 +24,17 @@ export function useKeyTree() {
   const isOpen = (folder: string): boolean => open.has(folder)
   const visible = ['', ...[...open].filter((folder) => text === '' && foldersOf(folder).every(isOpen))]
   // A watch would send every change of the store with its value. A search reads all names, so it is not polled.
-  const [pulse, commands] = [usePulse(), useNews(null)]
-  const { data, error } = useLastResponse<Folders>(
-    JSON.stringify([text, visible, [...limits]]),
-    text === '' ? pulse : commands,
-    async (_, signal) => {
-      const load = async (prefix: string) => {
-        const target = (page: object): string =>
-          store.query('folder', { ...page, prefix, text, limit: pageSize })
-        return [prefix, await readPages<FolderItem>(target, findLimit(prefix), signal)] as const
-      }
-      return new Map(await Promise.all(visible.map(load)))
-    },
-  )
+  const pulse = usePulse()
+  const revision = text === '' ? pulse : commandsDone.value
+  const folders = useLoaded([text, visible, [...limits]], revision, async (_, signal): Promise<Folders> => {
+    const load = async (prefix: string) => {
+      const input = { prefix, text, limit: pageSize }
+      const page = await readPages(({ store }) => store.query.folder, input, findLimit(prefix), signal)
+      return [prefix, page] as const
+    }
+    return new Map(await Promise.all(visible.map(load)))
+  })
+  const { data, error } = useLast(folders)
   return {
     ...{ rows: data && listRows(data, isOpen), error, text, setText, isOpen, setOpen },
     showMore: (folder: string) => setLimits(new Map(limits).set(folder, findLimit(folder) + pageSize)),

@@ -8,7 +8,7 @@ import { formatHexDump, isBinary, toBytes } from './binary.ts'
 import { Conflict, EditorForm, Moment, Problem, RoleButton, Split, SureButton } from './components.tsx'
 import { useDraft } from './drafts.tsx'
 import { bytes } from './format.ts'
-import { denialOf, leaseNews, mayUse, now, prefixesOf, timeOfDay, useCommand, useResponse } from './group.ts'
+import { denialOf, leaseNews, mayUse, now, prefixesOf, timeOfDay, useCommand, useQuery } from './group.ts'
 import { History } from './key-history.tsx'
 import { KeyList, useKeyTree } from './key-list.tsx'
 import { ValueField } from './value-field.tsx'
@@ -26,8 +26,6 @@ export function Keys(): JSX.Element {
   return <Split back="#/keys" list={<KeyList tree={tree} />} details={details} />
 }
 
-const pathOf = (key: string): string => `keys/${encodeURIComponent(key)}`
-
 function KeyView({
   name,
   revision,
@@ -36,11 +34,12 @@ function KeyView({
   readonly revision: number | undefined
 }): JSX.Element {
   const [saves, setSaves] = useState(0)
-  const { data: entry, error } = useResponse<KeyValue>(
-    pathOf(name),
+  const { data: entry, error } = useQuery(
+    ({ store }) => store.query.get,
+    { key: name },
     `${revision} ${saves} ${leaseNews.value}`,
   )
-  const isMissing = error?.code === 'not-found'
+  const isMissing = entry === null
   const onSaved = (): void => setSaves((count) => count + 1)
   const Value = entry && isBinary(entry) ? BinaryValue : Editor
   return (
@@ -48,8 +47,9 @@ function KeyView({
       <header>
         <h2>{name}</h2>
       </header>
-      {isMissing ? <MissingKey name={name} onSaved={onSaved} /> : <Problem error={error} />}
-      {entry && !isMissing && <Value key={name} entry={entry} onSaved={onSaved} />}
+      <Problem error={error} />
+      {isMissing && <MissingKey name={name} onSaved={onSaved} />}
+      {entry && <Value key={name} entry={entry} onSaved={onSaved} />}
       <h3>History</h3>
       <History name={name} revision={`${entry?.revision} ${isMissing} ${saves}`} onReverted={onSaved} />
     </>
@@ -63,8 +63,8 @@ function MissingKey({ name, onSaved }: { readonly name: string; onSaved(): void 
   const { text } = draft.edits
   if (text === undefined) return <p>There is no such key at present.</p>
   const create = async (): Promise<void> => {
-    const options = { method: 'PUT', headers: { 'if-none-match': '*' }, body: text } as const
-    if (await run(pathOf(name), options, `Created ${name}.`)) draft.discard()
+    const input = { key: name, value: text, condition: 'absent' } as const
+    if (await run(({ store }) => store.submit.put(input), `Created ${name}.`)) draft.discard()
     onSaved()
   }
   return (
@@ -97,8 +97,8 @@ function BinaryValue({ entry, onSaved }: { readonly entry: KeyValue; onSaved(): 
   const value = toBytes(entry)
   const { run, error, isRunning } = useCommand()
   const remove = async (): Promise<void> => {
-    const headers = { 'if-match': `"${revision}"` }
-    if (await run(pathOf(key), { method: 'DELETE', headers }, `Deleted ${key}.`)) onSaved()
+    const target = { key, condition: revision }
+    if (await run(({ store }) => store.submit.delete(target), `Deleted ${key}.`)) onSaved()
   }
   return (
     <div class="editor">
@@ -134,10 +134,10 @@ function Editor({ entry: fetched, onSaved }: { readonly entry: KeyValue; onSaved
   const { run, error, isRunning } = useCommand()
   const isEdited = text !== entry.value
   const conflicts = isEdited && draft.conflicts
-  const headers = { 'if-match': `"${isEdited ? draft.from : entry.revision}"` }
+  const target = { key, condition: isEdited ? draft.from : entry.revision }
   const expiresMs = entry.expiresAtMs && timeOfDay(entry.expiresAtMs)
   const secondsLeft = expiresMs === null ? '' : `${Math.max(1, Math.ceil((expiresMs - now.value) / 1000))}`
-  const lease = seconds === undefined ? '?keepLease=true' : leaseOf(seconds)
+  const lease = seconds === undefined ? { keepLease: true } : leaseOf(seconds)
   const canSave = !isRunning && !conflicts && (isEdited || seconds !== undefined)
 
   const save = async (): Promise<void> => {
@@ -146,16 +146,17 @@ function Editor({ entry: fetched, onSaved }: { readonly entry: KeyValue; onSaved
       draft.markSaved(revision)
       return `Saved ${key}.`
     }
-    await run(pathOf(key) + lease, { method: 'PUT', headers, body: text }, done)
+    await run(({ store }) => store.submit.put({ ...target, ...lease, value: text }), done)
     onSaved()
   }
   const renew = async (): Promise<void> => {
-    if (!(await run(pathOf(key) + lease, { method: 'PATCH', headers }, `Renewed ${key}.`))) return
+    const ttlMs = toMs(Number(seconds))
+    if (!(await run(({ store }) => store.submit.renew({ ...target, ttlMs }), `Renewed ${key}.`))) return
     draft.edit({ seconds: undefined })
     onSaved()
   }
   const remove = async (): Promise<void> => {
-    if (!(await run(pathOf(key), { method: 'DELETE', headers }, `Deleted ${key}.`))) return
+    if (!(await run(({ store }) => store.submit.delete(target), `Deleted ${key}.`))) return
     draft.discard()
     onSaved()
   }
@@ -214,9 +215,10 @@ function Editor({ entry: fetched, onSaved }: { readonly entry: KeyValue; onSaved
 const looksLikeJson = (key: string, value: string): boolean =>
   key.endsWith('.json') || /^\s*(\{\s*["}]|\[\s*[[{"\]])/.test(value)
 
-/** Returns the query parameter that lets a key expire. If `seconds` is empty, the key never expires. */
-const leaseOf = (seconds: string): string =>
-  seconds === '' ? '' : `?ttlMs=${Math.round(Number(seconds) * 1000)}`
+const toMs = (seconds: number): number => Math.round(seconds * 1000)
+
+/** If `seconds` is empty, the key never expires. */
+const leaseOf = (seconds: string) => (seconds === '' ? {} : { ttlMs: toMs(Number(seconds)) })
 
 function LeaseField({
   seconds,
@@ -262,8 +264,8 @@ function NewKey({ folder }: { readonly folder: string }): JSX.Element {
   useEffect(() => field.current?.focus(), [])
   const create = async (): Promise<void> => {
     setSent(name)
-    const options = { method: 'PUT', headers: { 'if-none-match': '*' }, body: value } as const
-    if (!(await run(pathOf(name) + leaseOf(seconds), options, `Created ${name}.`))) return
+    const input = { key: name, value, condition: 'absent', ...leaseOf(seconds) } as const
+    if (!(await run(({ store }) => store.submit.put(input), `Created ${name}.`))) return
     draft.discard()
     show(linkToSubject('keys', name), true)
   }

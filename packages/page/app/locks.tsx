@@ -1,6 +1,6 @@
 // The locks with their holders and queues, and the sessions of the clients that hold or wait for them.
 
-import type { LockInfo, RequestInfo, SessionDetails, SessionInfo } from '@quorate/client'
+import type { LockInfo, RequestInfo, SessionInfo } from '@quorate/client'
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { linkToSubject, route, show, subject } from './address.ts'
@@ -17,8 +17,7 @@ import {
 } from './components.tsx'
 import { useKept } from './drafts.tsx'
 import { number } from './format.ts'
-import { denialOf, isRestricted, leaseNews, maySee, timeOfDay, useNews, useResponse } from './group.ts'
-import { locks } from './operations.ts'
+import { denialOf, isRestricted, leaseNews, maySee, timeOfDay, useNews, useQuery } from './group.ts'
 import { PagedRows } from './paged-rows.tsx'
 
 const kinds = { locks: 'Locks', sessions: 'Sessions' } as const
@@ -26,7 +25,7 @@ const kinds = { locks: 'Locks', sessions: 'Sessions' } as const
 export function Locks(): JSX.Element {
   const kind = route.value[0] === 'sessions' ? 'sessions' : 'locks'
   const name = subject.value
-  const news = useNews(locks.watch('changes', {})) + (kind === 'sessions' ? leaseNews.value : 0)
+  const news = useNews(({ locks }) => locks.watch.changes, {}) + (kind === 'sessions' ? leaseNews.value : 0)
   const [prefix, setPrefix] = useKept('lock search', '')
   // A user with prefixes can see its own sessions, but cannot list any.
   const listed = isRestricted.value ? 'locks' : kind
@@ -74,7 +73,8 @@ const LockList = ({ prefix, news }: ListProps): JSX.Element => (
   <PagedRows
     label="Locks"
     list="locks"
-    target={(page) => locks.query('list', { prefix, ...page })}
+    query={({ locks }) => locks.query.list}
+    input={{ prefix }}
     news={news}
     columns={['Lock', 'Held by', 'For', 'Waiting']}
     empty={
@@ -123,7 +123,7 @@ const nameHolder = ({ application, value, session }: RequestInfo): string =>
   [application, value].filter(Boolean).join(': ') || session
 
 function LockDetails({ name, news }: { readonly name: string; readonly news: number }): JSX.Element {
-  const { data: lock, error } = useResponse<LockInfo>(locks.query('get', { lock: name }), news)
+  const { data: lock, error } = useQuery(({ locks }) => locks.query.get, { lock: name }, news)
   const [isAsking, setIsAsking] = useState(false)
   if (lock === undefined) return <Problem error={error} />
   return (
@@ -228,7 +228,7 @@ function Release({ lock, onClose }: { readonly lock: LockInfo; onClose(): void }
     <Confirm
       title={`Release “${name}”?`}
       action="Release the lock"
-      command={{ path: locks.command('forceRelease', { lock: name }) }}
+      command={({ locks }) => locks.submit.forceRelease({ lock: name })}
       done={`Released ${name}.`}
       onClose={onClose}
     >
@@ -248,7 +248,8 @@ function SessionList({ prefix, news }: ListProps): JSX.Element {
     <PagedRows
       label="Sessions"
       list="sessions"
-      target={(page) => locks.query('sessions', { prefix, ...page })}
+      query={({ locks }) => locks.query.sessions}
+      input={{ prefix }}
       news={news}
       columns={['Session', 'Application', 'Locks', 'Expires']}
       empty={
@@ -277,7 +278,7 @@ function SessionList({ prefix, news }: ListProps): JSX.Element {
 }
 
 function SessionView({ name, news }: { readonly name: string; readonly news: number }): JSX.Element {
-  const { data, error } = useResponse<SessionDetails>(locks.query('session', { session: name }), news)
+  const { data, error } = useQuery(({ locks }) => locks.query.session, { session: name }, news)
   const [isAsking, setIsAsking] = useState(false)
   return (
     <>
@@ -324,7 +325,7 @@ function SessionView({ name, news }: { readonly name: string; readonly news: num
         <Confirm
           title={`Close the session “${name}”?`}
           action="Close the session"
-          command={{ path: locks.command('endSession', { session: name }) }}
+          command={({ locks }) => locks.submit.endSession({ session: name })}
           done={`Closed ${name}.`}
           onClose={() => setIsAsking(false)}
         >

@@ -1,6 +1,6 @@
 // The log as it grows, and the state after any of its entries.
 
-import type { LogPage, LogRecord, ServiceError } from '@quorate/client'
+import type { LogRecord, ServiceError } from '@quorate/client'
 import { isRenewal } from '@quorate/client/base'
 import type { JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
@@ -9,7 +9,7 @@ import { Empty, Problem, Search, Split } from './components.tsx'
 import { useKept } from './drafts.tsx'
 import { formatEntryLine } from './entry-line.ts'
 import { clock, exactTime, full, number } from './format.ts'
-import { denialOf, nodes, status, useEvents, useResponse } from './group.ts'
+import { denialOf, nodes, status, useQuery, useWatch } from './group.ts'
 import { untag } from './plain-values.ts'
 import { Rows } from './rows.tsx'
 import { forgetStates, StateAt } from './state-tree.tsx'
@@ -162,8 +162,13 @@ interface Records {
   more(): void
 }
 
-const queryOf = ({ text, service, renewals }: Filter, rest: Record<string, string> = {}): string =>
-  `log?${new URLSearchParams({ limit: `${pageSize}`, renewals: renewals ? 'shown' : 'hidden', ...(text && { text }), ...(service && { service }), ...rest })}`
+const toInput = ({ text, service, renewals }: Filter) =>
+  ({
+    limit: pageSize,
+    renewals: renewals ? 'shown' : 'hidden',
+    text: text || undefined,
+    service: service || undefined,
+  }) as const
 
 function matches({ text, service, renewals }: Filter, record: LogRecord): boolean {
   return (
@@ -173,19 +178,10 @@ function matches({ text, service, renewals }: Filter, record: LogRecord): boolea
   )
 }
 
-/** New records, as the stream sends them. */
-interface News {
-  readonly records: readonly LogRecord[]
-  /** Number of entries that the stream left out. */
-  readonly missed: number
-  /** True if the node's history has started over. Earlier records may no longer be part of the log. */
-  readonly restarted: boolean
-}
-
 function useRecords(filter: Filter, isPaused: boolean): Records {
   const [reloads, setReloads] = useState(0)
   const [missed, setMissed] = useState(0)
-  const { data, error } = useResponse<LogPage>(queryOf(filter), reloads)
+  const { data, error } = useQuery(({ admin }) => admin.query.log, toInput(filter), reloads)
   const [records, setRecords] = useState<readonly LogRecord[]>()
   /**
    * Parameter `before` of the next request for older records. `null` while a request is in flight, and if there
@@ -211,13 +207,10 @@ function useRecords(filter: Filter, isPaused: boolean): Records {
     forgetStates()
     setReloads((count) => count + 1)
   }
-  useEvents(isPaused ? null : 'log/events', {
-    open: reload,
-    event(_, news: News) {
-      if (news.restarted) {
-        setRecords(undefined)
-        reload()
-      }
+  useWatch(({ admin }) => admin.watch.log, isPaused ? null : undefined, {
+    receive(news) {
+      if (news.restarted) setRecords(undefined)
+      if (news.isFirst || news.restarted) reload()
       sent.current = joined(news.records, sent.current).slice(0, recordsMax)
       setMissed((count) => count + news.missed)
       setRecords((before) => before && withoutOldest(joined(wanted(news.records), before)))
@@ -237,7 +230,8 @@ function useRecords(filter: Filter, isPaused: boolean): Records {
     while (found === 0 && list.before !== null) {
       const { before } = list
       list.before = null
-      const older = await nodes.ask<LogPage>(queryOf(filter, { before: `${before}` })).catch(() => null)
+      const input = { ...toInput(filter), before }
+      const older = await nodes.query(({ admin }) => admin.query.log, input).catch(() => null)
       // If the list has changed during the request, this response no longer fits.
       if (next.current !== list) return
       list.before = older === null ? before : older.before
@@ -262,7 +256,7 @@ function joined(news: readonly LogRecord[], before: readonly LogRecord[]): reado
 
 /** An entry of the log, and the state after it. */
 function Entry({ index }: { readonly index: number }): JSX.Element {
-  const { data } = useResponse<LogPage>(`log?${new URLSearchParams({ before: `${index + 1}`, limit: '1' })}`)
+  const { data } = useQuery(({ admin }) => admin.query.log, { before: index + 1, limit: 1 })
   const records = data?.records.filter((record) => record.index === index).reverse() ?? []
   return (
     <>

@@ -6,9 +6,10 @@ import { linkTo, route, show } from './address.ts'
 import { At, Changes, Empty, Moment, Problem, Search, Split } from './components.tsx'
 import { useKept } from './drafts.tsx'
 import { brief, full, number } from './format.ts'
-import { now, useLastResponse, useResponse } from './group.ts'
+import { now, useLast, useQuery } from './group.ts'
 import { Select } from './job-tools.tsx'
 import { untag } from './plain-values.ts'
+import type { Query } from './requests.ts'
 import { Rows } from './rows.tsx'
 
 interface ViewProps {
@@ -26,10 +27,10 @@ interface Column<Item> {
   show(item: Item): ComponentChild
 }
 
-interface ListProps<Item> extends ViewProps {
-  /** Last name of the route, such as `timers`. */
-  readonly list: string
-  readonly query?: Readonly<Record<string, string>>
+interface ListProps<Input, Item> extends ViewProps {
+  readonly query: Query<Input, MachineList<Item>>
+  /** The list adds `service`, `search` and `limit`. */
+  readonly input: NoInfer<Input>
   /** Says what the search finds. */
   readonly searchLabel: string
   readonly tools?: ComponentChildren
@@ -41,11 +42,12 @@ interface ListProps<Item> extends ViewProps {
   details(key: string, item: Item | undefined): ComponentChildren
 }
 
-function SearchedList<Item extends { readonly key: string }>(props: ListProps<Item>): JSX.Element {
-  const { service, names, news, list, searchLabel } = props
+function SearchedList<Input, Item extends { readonly key: string }>(
+  props: ListProps<Input, Item>,
+): JSX.Element {
+  const { service, names, news, query, searchLabel } = props
   const [search, setSearch] = useKept(`search ${linkTo(...names)}`, '')
-  const query = new URLSearchParams({ service, ...props.query, search, limit: '200' })
-  const { data, error } = useLastResponse<MachineList<Item>>(`machine/${list}?${query}`, news)
+  const { data, error } = useLast(useQuery(query, { ...props.input, service, search, limit: 200 }, news))
   const items = data?.items ?? []
   const columns = props.columns(items)
   const selected = route.value[names.length] ?? null
@@ -117,10 +119,10 @@ export function TableView({ table, ...view }: ViewProps & { readonly table: Mach
   const [index, setIndex] = useKept(`index ${linkTo(...view.names)}`, '')
   const titles = Object.fromEntries([['', 'By key'], ...table.indexes.map((name) => [name, `By ${name}`])])
   return (
-    <SearchedList<TableRow>
+    <SearchedList
       {...view}
-      list="rows"
-      query={{ table: table.name, ...(index !== '' && { index }) }}
+      query={({ admin }) => admin.query.rows}
+      input={{ table: table.name, ...(index !== '' && { index }) }}
       searchLabel={`${index || 'Key'} starts with`}
       tools={
         table.indexes.length > 0 && <Select label="Index" titles={titles} value={index} onChange={setIndex} />
@@ -175,12 +177,7 @@ export const FieldValue = (view: ViewProps): JSX.Element => (
 
 function Value({ service, root, news, path }: ViewProps & { readonly path: readonly string[] }): JSX.Element {
   const [field, key] = path
-  const query = new URLSearchParams({
-    service,
-    ...(field !== undefined && { field }),
-    ...(key !== undefined && { key }),
-  })
-  const { data, error } = useResponse<{ readonly value: unknown }>(`machine/value?${query}`, news)
+  const { data, error } = useQuery(({ admin }) => admin.query.value, { service, field, key }, news)
   const text = error?.code === 'not-found' ? null : full(untag(data?.value))
   return (
     <>
@@ -196,9 +193,10 @@ const showDue = ({ dueMs }: TimerInfo): ComponentChild =>
   dueMs === null ? 'not known yet' : <Moment ms={dueMs} />
 
 export const TimerList = (view: ViewProps): JSX.Element => (
-  <SearchedList<TimerInfo>
+  <SearchedList
     {...view}
-    list="timers"
+    query={({ admin }) => admin.query.timers}
+    input={{}}
     searchLabel="Key contains"
     empty={
       <Empty title="No timer is waiting">
@@ -237,9 +235,10 @@ function showProgress({ node, dueMs, attempt }: EffectInfo): ComponentChild {
 }
 
 export const EffectList = (view: ViewProps): JSX.Element => (
-  <SearchedList<EffectInfo>
+  <SearchedList
     {...view}
-    list="effects"
+    query={({ admin }) => admin.query.effects}
+    input={{}}
     searchLabel="Key contains"
     empty={
       <Empty title="No effect is in progress">

@@ -3,13 +3,13 @@
 // Addresses: `#/state/SERVICE/field/NAME[/KEY]`, `#/state/SERVICE/timers[/KEY]`, the same with `effects`, and
 // `#/command/NAME`.
 
-import type { MachineShape, MachineShapes } from '@quorate/client'
+import type { MachineShape } from '@quorate/client'
 import type { JSX } from 'preact'
 import { linkTo, route } from './address.ts'
 import { CommandForm, type ExposedCommand, useCommands } from './command-form.tsx'
 import { Empty, Problem } from './components.tsx'
 import { number } from './format.ts'
-import { denialOf, isRestricted, status, usePulse, useResponse } from './group.ts'
+import { denialOf, isRestricted, status, usePulse, useQuery } from './group.ts'
 import { EffectList, FieldValue, TableView, TimerList } from './machine-lists.tsx'
 
 /** These services have their own tabs. */
@@ -34,7 +34,7 @@ export function Machine(): JSX.Element | null {
   const denial = isRestricted.value
     ? 'Your token may use only names with certain prefixes.'
     : denialOf('operator')
-  const shapes = useResponse<MachineShapes>(denial === null ? 'machine' : null, news)
+  const shapes = useQuery(({ admin }) => admin.query.machine, denial === null ? undefined : null, news)
   const commands = useCommands()
   if (commands.data === undefined || (denial === null && shapes.data === undefined))
     return <Problem error={shapes.error ?? commands.error} />

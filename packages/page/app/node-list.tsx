@@ -124,10 +124,9 @@ function Row({
 function DrainButton({ node: { node, drain } }: { readonly node: NodeReport }): JSX.Element {
   const { run, error, isRunning } = useCommand()
   const [isAsking, setIsAsking] = useState(false)
-  const path = `drains/${node}`
   const isDrained = drain?.until === 'resume'
   const action = isDrained ? 'Resume' : 'Drain'
-  const resume = (): unknown => run(path, { method: 'DELETE' }, `Resumed node ${node}.`)
+  const resume = (): unknown => run(({ admin }) => admin.submit.resume({ node }), `Resumed node ${node}.`)
   return (
     <div class="drain">
       <RoleButton
@@ -143,7 +142,7 @@ function DrainButton({ node: { node, drain } }: { readonly node: NodeReport }): 
         <Confirm
           title={`Drain node ${node}?`}
           action="Drain the node"
-          command={{ path, method: 'PUT' }}
+          command={({ admin }) => admin.submit.drain({ node })}
           done={`Node ${node} takes no new work.`}
           onClose={() => setIsAsking(false)}
         >

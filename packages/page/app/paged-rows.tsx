@@ -5,14 +5,16 @@ import type { ComponentChild, JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { Problem } from './components.tsx'
 import { number } from './format.ts'
-import { read, useLastResponse } from './group.ts'
+import { nodes, useLast, useLoaded } from './group.ts'
+import type { Query } from './requests.ts'
 import { Rows, type RowsProps } from './rows.tsx'
 
-interface PagedRowsProps<Item> extends Omit<RowsProps<Item>, 'items' | 'onEnd' | 'head'> {
+interface PagedRowsProps<Input, Item> extends Omit<RowsProps<Item>, 'items' | 'onEnd' | 'head'> {
   /** Name of the list in the style sheet. */
   readonly list: string
-  /** Returns the target of the query for one page. */
-  readonly target: (page: { readonly limit: number; readonly cursor?: string }) => string
+  readonly query: Query<Input, Page<Item>>
+  /** The list adds `limit` and `cursor`. */
+  readonly input: NoInfer<Input>
   /** Grows when something has changed. */
   readonly news: number
   readonly columns: readonly ComponentChild[]
@@ -22,15 +24,16 @@ const pageSize = 100
 /** Maximum `limit` that the nodes accept for a list. */
 const listedMax = 1_000
 
-/** Requests pages until there are `limit` items. One page can have fewer, or none, because a node interrupts long searches. */
-export async function readPages<Item>(
-  target: PagedRowsProps<Item>['target'],
-  limit: number,
+/** Requests pages until there are `count` items. One page can have fewer, or none, because a node interrupts long searches. */
+export async function readPages<Input, Item>(
+  query: Query<Input, Page<Item>>,
+  input: NoInfer<Input>,
+  count: number,
   signal: AbortSignal,
 ): Promise<Page<Item>> {
-  let { items, cursor } = await read<Page<Item>>(target({ limit }), signal)
-  while (cursor !== null && items.length < limit) {
-    const page = await read<Page<Item>>(target({ limit, cursor }), signal)
+  let { items, cursor } = await nodes.query(query, input, signal)
+  while (cursor !== null && items.length < count) {
+    const page: Page<Item> = await nodes.query(query, { ...input, cursor }, signal)
     items = [...items, ...page.items]
     cursor = page.cursor
   }
@@ -38,11 +41,19 @@ export async function readPages<Item>(
 }
 
 /** Loads more items when the user scrolls to the end. */
-export function PagedRows<Item>({ list, target, news, columns, ...rows }: PagedRowsProps<Item>): JSX.Element {
+export function PagedRows<Input, Item>({
+  list,
+  query,
+  input,
+  news,
+  columns,
+  ...rows
+}: PagedRowsProps<Input, Item>): JSX.Element {
   const [limit, setLimit] = useState(pageSize)
-  const { data, error } = useLastResponse(target({ limit }), news, (_, signal) =>
-    readPages<Item>(target, limit, signal),
+  const pages = useLoaded({ ...input, limit }, news, (first, signal) =>
+    readPages(query, first, limit, signal),
   )
+  const { data, error } = useLast(pages)
   if (data === undefined) return <Problem error={error} />
   const { items, cursor: next } = data
   return (

@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net'
 import { ServiceError } from '@quorate/client'
 import { test } from 'uvu'
 import { equal, instance, is, match } from 'uvu/assert'
-import { Requests } from './requests.ts'
+import { type Follower, Requests } from './requests.ts'
 
 type Responder = (response: ServerResponse) => unknown
 
@@ -14,13 +14,14 @@ const json =
   (status: number, body: unknown): Responder =>
   (response) =>
     response.writeHead(status).end(JSON.stringify(body))
+const ok = (result: unknown): Responder => json(200, { result })
 const refuse = (status: number, code: string): Responder =>
   json(status, { error: { code, message: `${code}!` } })
 const dead: Responder = (response) => response.destroy()
 const stream =
   (data: string): Responder =>
   (response) =>
-    response.writeHead(200, { 'content-type': 'text/event-stream' }).write(`data: "${data}"\n\n`)
+    response.writeHead(200, { 'content-type': 'text/event-stream' }).write(`event: item\ndata: "${data}"\n\n`)
 
 const servers: Server[] = []
 test.after.each(() => {
@@ -33,9 +34,9 @@ async function stage(responses: { a: Responder[]; b: Responder[] }) {
   const keys: unknown[] = []
   const start = async (name: 'a' | 'b'): Promise<string> => {
     const left = responses[name]
-    const server = createServer(({ method, url, headers }, response) => {
+    const server = createServer(({ url, headers }, response) => {
       if ('idempotency-key' in headers) keys.push(headers['idempotency-key'])
-      asked.push(`${method} ${name}${url}`)
+      asked.push(`${name}${url}`)
       const respond = left.length > 1 ? left.shift() : left[0]
       respond?.(response)
     })
@@ -48,6 +49,11 @@ async function stage(responses: { a: Responder[]; b: Responder[] }) {
   requests.know([b])
   return { requests, asked, keys, a, b }
 }
+
+const get = (requests: Requests) => requests.query(({ store }) => store.query.get, { key: 'x' })
+const put = (requests: Requests) => requests.submit(({ store }) => store.submit.put({ key: 'x', value: '' }))
+const follow = (requests: Requests, follower: Follower<unknown>) =>
+  requests.follow(({ jobs }) => jobs.watch.changes, undefined, follower)
 
 const failureOf = (response: Promise<unknown>): Promise<ServiceError> =>
   response.then(
@@ -63,10 +69,10 @@ function followUntil(
 ): Promise<string[]> {
   const calls: string[] = []
   return new Promise((resolve) => {
-    const end = requests.follow('events', {
+    const end = follow(requests, {
       open: () => calls.push('open'),
-      event(_, data: string) {
-        calls.push(data)
+      receive(data) {
+        calls.push(`${data}`)
         if (data !== last) return void onEvent()
         end()
         resolve(calls)
@@ -77,43 +83,43 @@ function followUntil(
 
 test('if a node is dead or has no majority, a read and all later requests go to another node', async () => {
   for (const failing of [dead, refuse(503, 'no-quorum')]) {
-    const { requests, asked, b } = await stage({ a: [failing], b: [json(200, { value: 1 })] })
-    equal(await requests.ask('keys/x'), { value: 1 })
-    await requests.ask('keys/y')
-    equal(asked, ['GET a/keys/x', 'GET b/keys/x', 'GET b/keys/y'])
+    const { requests, asked, b } = await stage({ a: [failing], b: [ok({ value: 1 })] })
+    equal(await get(requests), { value: 1 })
+    await get(requests)
+    equal(asked, ['a/queries/store/get', 'b/queries/store/get', 'b/queries/store/get'])
     is(requests.url.value, b)
   }
 })
 
-const time = json(200, { nowMs: 0 })
+const time = ok({ nowMs: 0 })
 
 test('a command without an answer is sent to the next node, with the same idempotency key', async () => {
   for (const failing of [dead, refuse(503, 'no-quorum'), refuse(504, 'deadline-exceeded')]) {
-    const { requests, keys } = await stage({ a: [time, failing], b: [json(200, { version: 2 })] })
-    equal(await requests.ask('keys/x', { method: 'PUT' }), { version: 2 })
+    const { requests, keys } = await stage({ a: [time, failing], b: [ok({ version: 2 })] })
+    equal(await put(requests), { version: 2 })
     equal([keys.length, new Set(keys).size], [2, 1])
   }
 })
 
 test('a command is in doubt only if no node can tell its outcome', async () => {
   const forbidden = await stage({ a: [refuse(401, 'unauthorized')], b: [dead] })
-  is((await failureOf(forbidden.requests.ask('keys/x', { method: 'PUT' }))).message, 'unauthorized!')
+  is((await failureOf(put(forbidden.requests))).message, 'unauthorized!')
   const { requests } = await stage({ a: [time, dead], b: [refuse(401, 'unauthorized')] })
-  match((await failureOf(requests.ask('keys/x', { method: 'PUT' }))).message, /may have been made/)
+  match((await failureOf(put(requests))).message, /may have been made/)
 })
 
 test('if no node can serve a request, the page stays with its node, and says whether any node answered', async () => {
   const { requests, a } = await stage({ a: [refuse(503, 'no-quorum')], b: [dead] })
-  const { message, cause } = await failureOf(requests.ask('locks'))
+  const { message, cause } = await failureOf(get(requests))
   equal([message, requests.url.value], ['no-quorum!', a])
   instance(cause, ServiceError)
   const allDead = await stage({ a: [dead], b: [dead] })
-  is((await failureOf(allDead.requests.ask('locks'))).message, 'No node responds.')
+  is((await failureOf(get(allDead.requests))).message, 'No node responds.')
 })
 
 test('all streams move to another node when a request finds that their node has failed', async () => {
-  const { requests } = await stage({ a: [stream('from a'), dead], b: [json(200, {}), stream('from b')] })
-  const calls = await followUntil('from b', requests, () => requests.ask('locks'))
+  const { requests } = await stage({ a: [stream('from a'), dead], b: [ok({}), stream('from b')] })
+  const calls = await followUntil('from b', requests, () => get(requests))
   equal(calls, ['open', 'from a', 'open', 'from b'])
 })
 
@@ -140,15 +146,21 @@ test('if the nodes have too many streams, the stream is opened later', async () 
 test('a stream that is refused for lack of a valid token is not restarted', async () => {
   const { requests, asked } = await stage({ a: [refuse(401, 'unauthorized')], b: [dead] })
   const error = await new Promise<ServiceError>((rejected) =>
-    requests.follow('log/events', { event: () => undefined, rejected }),
+    follow(requests, { receive: () => undefined, rejected }),
   )
   equal([error.code, asked.length], ['unauthorized', 1])
 })
 
-test('a request for one node does not fail over', async () => {
-  const { requests, asked, a } = await stage({ a: [dead], b: [json(200, {})] })
-  is((await failureOf(requests.ask('settings', { only: a }))).code, 'unavailable')
-  equal(asked, ['GET a/settings'])
+test('without a majority, a query returns the last state that the node knew', async () => {
+  const { requests, asked } = await stage({ a: [refuse(503, 'no-quorum'), ok({ value: 1 })], b: [dead] })
+  equal(await get(requests), { value: 1 })
+  is(asked.at(-1), 'a/queries/store/get?stale=true')
+})
+
+test('a setting of one node does not fail over, and needs no cluster time', async () => {
+  const { requests, asked, a } = await stage({ a: [dead, ok({})], b: [ok({})] })
+  await requests.submit(({ admin }) => admin.submit.unsetSetting({ name: 'x', node: 1 }), a)
+  equal(asked, ['a/commands/admin/unsetSetting', 'a/commands/admin/unsetSetting'])
 })
 
 test.run()

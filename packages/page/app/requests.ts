@@ -2,22 +2,54 @@
 // other nodes if that one fails.
 
 import { signal } from '@preact/signals'
-import { ServiceError } from '@quorate/client'
-import { askMajority, askOnce, follow, Nodes, pause, type Request, resultOf } from '@quorate/client/base'
+import {
+  type JobsOperations,
+  type LocksOperations,
+  type QueryOptions,
+  ServiceError,
+  type StoreOperations,
+  type StreamOptions,
+} from '@quorate/client'
+import { askMajority, connectAdmin, connectThrough, Nodes, pause } from '@quorate/client/base'
 
-/** The default method is GET, and POST for an operation. */
-export interface RequestOptions extends Partial<Pick<Request, 'method' | 'headers' | 'body'>> {
-  readonly signal?: AbortSignal
-  /** URL of the only node that may receive the request. Default: the request fails over. */
-  readonly only?: string
-}
+const openClients = (nodes: Nodes) => ({
+  admin: connectAdmin(nodes),
+  jobs: connectThrough<JobsOperations>(nodes, 'jobs'),
+  locks: connectThrough<LocksOperations>(nodes, 'locks'),
+  store: connectThrough<StoreOperations>(nodes, 'store'),
+  /** For a user's service, whose types the page cannot know. */
+  nodes,
+})
 
-/** A listener of server-sent events. */
-export interface Follower {
-  /** Called when the stream starts, and each time it restarts. Events can be lost at a restart. */
+/** Each call gets new clients, because the node in use, the other nodes and the token can all change. */
+type Clients = ReturnType<typeof openClients>
+
+/** Makes one call, as in `({ jobs }) => jobs.submit.run({ job })`. */
+export type Call<Result> = (clients: Clients) => Promise<Result>
+
+/** Selects a query, as in `({ jobs }) => jobs.query.get`. */
+export type Query<Input, Result> = (
+  clients: Clients,
+) => (input: Input, options: QueryOptions) => Promise<Result>
+
+/** Selects a watch, as in `({ jobs }) => jobs.watch.output`. */
+export type Watch<Input, Value> = (
+  clients: Clients,
+) => (input: Input, options: StreamOptions) => AsyncIterable<Value>
+
+/** Returns a query that reads the node's own state, even without a majority. */
+export const stale =
+  <Input, Result>(query: Query<Input, Result>): Query<Input, Result> =>
+  (clients) =>
+  (input, options) =>
+    query(clients)(input, { ...options, stale: true })
+
+/** Receives the values of a watch. */
+export interface Follower<Value> {
+  /** Called when the stream starts, and each time it restarts. Values can be lost at a restart. */
   open?(): void
-  /** @param url the node that has sent the event */
-  event(name: string, data: never, url: string): void
+  /** @param url the node that has sent the value */
+  receive(value: Value, url: string): void
   /** Called if the nodes reject the stream for good. The stream is then not restarted. */
   rejected?(error: ServiceError): void
 }
@@ -77,49 +109,93 @@ export class Requests {
   }
 
   /**
-   * Returns the response as JSON. A read asks each node once at most. A command is repeated for some seconds, and
-   * applied only once. Later requests go to the node that has responded.
+   * Asks each node once at most. If none has a majority, returns the last state that the first responding node knew.
    *
-   * @throws {ServiceError} the request was rejected. `unavailable`: no node could serve it. If a node has said why, its
+   * @throws {ServiceError} the query was rejected. `unavailable`: no node could serve it. If a node has said why, its
    * rejection is the `cause`
    */
-  async ask<T>(target: string, { signal, only, ...options }: RequestOptions = {}): Promise<T> {
-    const first = this.url.peek()
-    const request = { ...toRequest(target), ...options }
-    const isCommand = request.method !== 'GET' && !target.startsWith('queries/')
-    const urls = only === undefined ? this.#urls() : [only]
-    const asked = isCommand
-      ? askOnce(this.#openNodes({ deadlineMs: responseTimeoutMs }, urls), request, { signal })
-      : this.#openNodes({}, urls).ask(() => request, { signal })
-    const response = await asked.catch((error) => {
-      throw error instanceof ServiceError ? reword(error, isCommand, only) : error
+  async query<Input, Result>(
+    query: Query<Input, Result>,
+    input: NoInfer<Input>,
+    signal?: AbortSignal,
+  ): Promise<Result> {
+    const ask = (select: typeof query): Promise<Result> =>
+      this.#call((clients) => select(clients)(input, { signal }), { isCommand: false })
+    return ask(query).catch((error) => {
+      if (!(error.cause instanceof ServiceError)) throw error
+      return ask(stale(query)).catch(() => {
+        throw error
+      })
     })
-    // Meanwhile, another request may have moved the page to another node.
-    if (only === undefined && this.url.peek() === first) this.use(response.node.url)
-    return target.includes('#') ? resultOf<{ readonly result: T }>(response).result : resultOf(response)
   }
 
   /**
-   * Sends the events of a stream to `follower`, from whichever node responds. Returns a function that ends the stream.
+   * Repeats a command for some seconds. It takes effect only once.
+   *
+   * @param only URL of the only node that may receive the command. Default: it fails over
+   * @throws {ServiceError} as `query`
+   */
+  submit<Result>(command: Call<Result>, only?: string): Promise<Result> {
+    return this.#call(command, { isCommand: true, only })
+  }
+
+  /** Later requests go to the node that has responded to this one. */
+  async #call<Result>(call: Call<Result>, options: CallOptions): Promise<Result> {
+    const { isCommand, only } = options
+    const first = this.url.peek()
+    const urls = only === undefined ? this.#urls() : [only]
+    const nodes = this.#openNodes({ deadlineMs: isCommand ? responseTimeoutMs : 0 }, urls)
+    const moveToResponder = (): void => {
+      // Meanwhile, another request may have moved the page to another node.
+      if (only === undefined && this.url.peek() === first) this.use(nodes.current.url)
+    }
+    try {
+      const result = await call(openClients(nodes))
+      moveToResponder()
+      return result
+    } catch (error) {
+      if (!(error instanceof ServiceError)) throw error
+      if (error.code !== 'unavailable') moveToResponder()
+      throw reword(error, options)
+    }
+  }
+
+  /**
+   * Sends the values of a watch to `follower`, from whichever node responds. Returns a function that stops the watch.
    *
    * @param silenceMs how long the stream may send nothing. Every node sends something at least every 5 s
    */
-  follow(path: string, follower: Follower, silenceMs = 12_000): () => void {
+  follow<Input, Value>(
+    watch: Watch<Input, Value>,
+    input: NoInfer<Input>,
+    follower: Follower<Value>,
+    silenceMs = 12_000,
+  ): () => void {
     const end = new AbortController()
-    void this.#follow(path, follower, silenceMs, end.signal)
+    const open = (options: StreamOptions): AsyncIterable<Value> => {
+      const nodes = this.#openNodes({ silenceMs, deadlineMs: Number.POSITIVE_INFINITY })
+      return watch(openClients(nodes))(input, options)
+    }
+    void this.#follow(open, follower, end.signal)
     return () => end.abort()
   }
 
-  async #follow(path: string, follower: Follower, silenceMs: number, end: AbortSignal): Promise<void> {
-    const options = { untilMs: Number.POSITIVE_INFINITY, onOpen: () => follower.open?.() }
+  async #follow<Value>(
+    open: (options: StreamOptions) => AsyncIterable<Value>,
+    follower: Follower<Value>,
+    end: AbortSignal,
+  ): Promise<void> {
+    let source = ''
+    const onOpen = (url: string): void => {
+      source = url
+      follower.open?.()
+    }
     while (!end.aborted) {
       const stream = AbortSignal.any([end, this.#streams.signal])
       try {
-        const events = follow<never>(this.#openNodes({ silenceMs }), () => toRequest(path), stream, options)
-        for await (const { event, data, node } of events) {
+        for await (const value of open({ signal: stream, onOpen })) {
           if (stream.aborted) break
-          // Followers learn from `open` that they may have missed events.
-          if (event !== 'missed') follower.event(event, data, node.url)
+          follower.receive(value, source)
         }
       } catch (error) {
         if (stream.aborted) continue
@@ -153,19 +229,18 @@ export class Requests {
   }
 }
 
-/** @param target a path, or a target of operations.ts */
-function toRequest(target: string): Request {
-  const [, path, body] = /^([^#]*)(?:#(.*))?$/s.exec(target) ?? []
-  if (body === undefined) return { method: 'GET', path: `/${path}` }
-  return { method: 'POST', path: `/${path}`, headers: { 'content-type': 'application/json' }, body }
+interface CallOptions {
+  readonly isCommand: boolean
+  readonly only?: string | undefined
 }
 
 /** Replaces the client's list of what each node did by a sentence for the user. */
-function reword(error: ServiceError, isCommand: boolean, only: string | undefined): ServiceError {
+function reword(error: ServiceError, { isCommand, only }: CallOptions): ServiceError {
   const { code, outcome, cause } = error
-  if (code !== 'unavailable' && outcome !== 'unknown') return error
+  const isInDoubt = isCommand && outcome === 'unknown'
+  if (code !== 'unavailable' && !isInDoubt) return error
   const silence = only === undefined ? 'No node responds.' : `The node does not respond at ${only}.`
   const rejection = cause instanceof ServiceError ? cause.message : silence
   const doubt = 'The change may have been made, but no node has confirmed it. Check before you try again.'
-  return new ServiceError(code, isCommand && outcome === 'unknown' ? doubt : rejection, { outcome, cause })
+  return new ServiceError(code, isInDoubt ? doubt : rejection, { outcome, cause })
 }

@@ -7,10 +7,9 @@ import { Attempts } from './attempts.tsx'
 import { At, Empty, Moment, Problem, RoleButton, SureButton } from './components.tsx'
 import { useKept } from './drafts.tsx'
 import { number, timeTaken } from './format.ts'
-import { now, useCommand, useResponse } from './group.ts'
+import { now, useCommand, useQuery } from './group.ts'
 import { JobTools, Select } from './job-tools.tsx'
 import { events, words } from './job-words.ts'
-import { jobs } from './operations.ts'
 import { PagedRows } from './paged-rows.tsx'
 
 /** Duration of the current or last attempt; `null` before the first attempt and between two attempts. */
@@ -54,9 +53,8 @@ export function RunList({ news }: { readonly news: number }): JSX.Element {
       <PagedRows
         label="Runs, the newest first"
         list="runs"
-        target={(page) =>
-          jobs.query('runs', { text: text || undefined, status: status || undefined, ...page })
-        }
+        query={({ jobs }) => jobs.query.runs}
+        input={{ text: text || undefined, status: status || undefined }}
         // A search through all outputs costs the node too much to repeat it with each change.
         news={text === '' ? news : 0}
         columns={['', 'Job', 'Due', 'Took', 'Node', '']}
@@ -93,7 +91,7 @@ export function StartButton({
     if (id !== undefined) show(linkBeside(job, id))
     return `Started ${job}.`
   }
-  const start = (): unknown => run(jobs.command('run', { job }), {}, started)
+  const start = (): unknown => run(({ jobs }) => jobs.submit.run({ job }), started)
   return (
     <>
       <RoleButton needs="client" {...button} disabled={isRunning} onClick={start} />
@@ -103,11 +101,11 @@ export function StartButton({
 }
 
 export function RunView({ id, news }: { readonly id: number; readonly news: number }): JSX.Element {
-  const { data: run, error } = useResponse<RunDetails>(jobs.query('getRun', { run: id }), news)
+  const { data: run, error } = useQuery(({ jobs }) => jobs.query.getRun, { run: id }, news)
   const command = useCommand()
   if (error?.code === 'not-found') return <p class="empty">This run is no longer kept.</p>
   if (run === undefined) return <Problem error={error} />
-  const stop = (): unknown => command.run(jobs.command('stop', { run: id }), {}, `Stopped run ${id}.`)
+  const stop = (): unknown => command.run(({ jobs }) => jobs.submit.stop({ run: id }), `Stopped run ${id}.`)
   return (
     <>
       <header class="run">

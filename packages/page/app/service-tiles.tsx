@@ -1,11 +1,11 @@
 // A tile for each service on the overview, with its main numbers. It leads to the tab of the service.
 
-import type { JobTotals, MachineShape, MachineShapes } from '@quorate/client'
+import type { JobTotals, MachineShape } from '@quorate/client'
 import type { JSX } from 'preact'
 import { Problem } from './components.tsx'
 import { number } from './format.ts'
-import { isRestricted, prefixesOf, status, usePulse, useResponse } from './group.ts'
-import { jobs, stale } from './operations.ts'
+import { isRestricted, prefixesOf, status, usePulse, useQuery } from './group.ts'
+import { stale } from './requests.ts'
 
 interface Stat {
   readonly label: string
@@ -24,14 +24,17 @@ const builtIn = new Map([
   ['jobs', { title: 'Jobs', tab: 'jobs', tables: {} }],
 ])
 
+// Like the rest of the overview, the tiles show what the node in use knows, even without a majority.
+const staleShapes = stale(({ admin }) => admin.query.machine)
+const staleTotals = stale(({ jobs }) => jobs.query.totals)
+
 export function ServiceTiles(): JSX.Element | null {
   const news = usePulse()
   const services = status.value?.services ?? []
   const hasJobs = services.includes('jobs') && prefixesOf('jobs').length > 0
-  // Like the rest of the overview, the tiles show what the node in use knows, even without a majority.
   // An identity with prefixes gets no sizes of tables, because these count the names of others, too.
-  const shapes = useResponse<MachineShapes>(isRestricted.value ? null : 'machine?stale=true', news)
-  const totals = useResponse<JobTotals>(hasJobs ? stale(jobs.query('totals', undefined)) : null, news)
+  const shapes = useQuery(staleShapes, isRestricted.value ? null : undefined, news)
+  const totals = useQuery(staleTotals, hasJobs ? undefined : null, news)
   const shown = services.filter((service) => (service === 'jobs' ? hasJobs : !isRestricted.value))
   if (shown.length === 0) return null
   return (

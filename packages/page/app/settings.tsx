@@ -7,7 +7,8 @@ import { linkTo, route, show } from './address.ts'
 import { Dialog, EditorForm, Moment, Problem, RoleButton, Search } from './components.tsx'
 import { useDraft, useKept } from './drafts.tsx'
 import { bytes, duration, number } from './format.ts'
-import { nodes, now, useCommand, useLastResponse } from './group.ts'
+import { nodes, now, useCommand, useLast, useQuery } from './group.ts'
+import type { Call } from './requests.ts'
 
 /** Settings have no stream of events. The tab asks again after this time, in milliseconds. */
 const refreshMs = 2_000
@@ -26,7 +27,7 @@ export function Settings(): JSX.Element {
     show('#/settings', true)
   }, [linked])
   const revision = `${nodes.url.value} ${saves} ${Math.floor(now.value / refreshMs)}`
-  const { data, error } = useLastResponse<Setting[]>('settings', revision)
+  const { data, error } = useLast(useQuery(({ admin }) => admin.query.settings, {}, revision))
   const shown = (data ?? []).filter(
     ({ name, description, source, rejection }) =>
       `${name} ${description}`.toLowerCase().includes(search.trim().toLowerCase()) &&
@@ -157,15 +158,17 @@ function Editor({ setting, onClose }: { readonly setting: Setting; onClose(): vo
   // The page may move to another node while the dialog is open.
   const [url] = useState(nodes.url.peek())
   const name = isPattern(setting) ? setting.name.slice(0, -1) + entry : setting.name
-  const send = async (options: Parameters<typeof run>[1]): Promise<void> => {
+  const target = { name, node: setting.node ?? undefined }
+  const send = async (command: Call<Setting>): Promise<void> => {
     const done = (saved: Setting): string =>
       `${name} is ${formatValue(saved, saved.value)} on ${saved.node === null ? 'all nodes' : `node ${saved.node}`}.`
-    const [query, pin] = setting.node === null ? ['', {}] : [`?node=${setting.node}`, { only: url }]
-    if (await run(`settings/${encodeURIComponent(name)}${query}`, { ...options, ...pin }, done)) finish()
+    if (await run(command, done, setting.node === null ? undefined : url)) finish()
   }
+  const save = (): unknown => send(({ admin }) => admin.submit.setSetting({ ...target, value }))
+  const unset = (): unknown => send(({ admin }) => admin.submit.unsetSetting(target))
   return (
     <Dialog title={setting.name} onClose={onClose}>
-      <EditorForm kind="setting" onSave={() => send({ method: 'PUT', body: { value } })}>
+      <EditorForm kind="setting" onSave={save}>
         <p>{setting.description}</p>
         {isPattern(setting) && (
           <label>
@@ -204,7 +207,7 @@ function Editor({ setting, onClose }: { readonly setting: Setting; onClose(): vo
         <Problem error={error} />
         <footer>
           {(setting.source !== 'default' || setting.rejection !== null) && (
-            <button type="button" disabled={isRunning} onClick={() => send({ method: 'DELETE' })}>
+            <button type="button" disabled={isRunning} onClick={unset}>
               {setting.default === null ? 'Delete' : 'Use the default'}
             </button>
           )}

@@ -6,7 +6,7 @@ import { useEffect, useState } from 'preact/hooks'
 import { linkTo, show } from './address.ts'
 import { Changes, Problem } from './components.tsx'
 import { brief, full, number } from './format.ts'
-import { nodes, status, useResponse } from './group.ts'
+import { nodes, status, useQuery } from './group.ts'
 import { untag } from './plain-values.ts'
 import { Rows } from './rows.tsx'
 
@@ -65,7 +65,7 @@ interface StateRow extends StateEntry {
 
 const pageSize = 200
 
-/** Cached responses by URL. They stay valid, because the state after an entry never changes. */
+/** Cached responses by input. They stay valid, because the state after an entry never changes. */
 const loaded = new Map<string, Promise<StatePart>>()
 const loadedMax = 500
 
@@ -73,11 +73,11 @@ const loadedMax = 500
 export const forgetStates = (): void => loaded.clear()
 
 function partAt(index: number, path: readonly string[], after: string | null): Promise<StatePart> {
-  const query = { path: JSON.stringify(path), limit: `${pageSize}`, ...(after !== null && { after }) }
-  const address = `log/${index}/state?${new URLSearchParams(query)}`
-  const part = loaded.get(address) ?? nodes.ask<StatePart>(address)
-  loaded.set(address, part)
-  part.catch(() => loaded.delete(address))
+  const input = { index, path, limit: pageSize, after: after ?? undefined }
+  const key = JSON.stringify(input)
+  const part = loaded.get(key) ?? nodes.query(({ admin }) => admin.query.logState, input)
+  loaded.set(key, part)
+  part.catch(() => loaded.delete(key))
   if (loaded.size > loadedMax) loaded.delete(loaded.keys().next().value as string)
   return part
 }
@@ -197,8 +197,7 @@ function describeRow({ kind, size, preview, isOpen }: StateRow): string {
 
 /** One part of the state, and the entries that changed it. */
 function Part({ index, path }: Place): JSX.Element {
-  const query = new URLSearchParams({ path: JSON.stringify(path) })
-  const { data, error } = useResponse<StatePart>(`log/${index}/state?${query}`)
+  const { data, error } = useQuery(({ admin }) => admin.query.logState, { index, path })
   return (
     <section class="part">
       <h3>{path.at(-1)}</h3>

@@ -7,9 +7,8 @@ import { linkTo, route, show } from './address.ts'
 import { Empty, Problem } from './components.tsx'
 import { useKept } from './drafts.tsx'
 import { clock, dayAndTime, timeTaken } from './format.ts'
-import { now, useLastResponse } from './group.ts'
+import { now, useLast, useQuery } from './group.ts'
 import { JobTools, Select } from './job-tools.tsx'
-import { jobs } from './operations.ts'
 import { Rows } from './rows.tsx'
 import { durationOf } from './runs.tsx'
 import { ticksOf } from './ticks.ts'
@@ -52,7 +51,7 @@ export function Timeline({ news }: { readonly news: number }): JSX.Element {
   const untilMs = Math.ceil(now.value / stepMs) * stepMs + (futurePart - back / 4) * spanMs
   const fromMs = untilMs - spanMs
   const input = { fromMs: Math.floor(fromMs), untilMs: Math.ceil(untilMs), limit: shownMax, text }
-  const { data, error } = useLastResponse<Schedule>(jobs.query('schedule', input), news)
+  const { data, error } = useLast(useQuery(({ jobs }) => jobs.query.schedule, input, news))
   const lanes = useMemo(() => lanesOf(data), [data])
   const ticks = ticksOf(fromMs, untilMs)
   const at = (ms: number): string => `${(100 * (Math.max(fromMs, Math.min(ms, untilMs)) - fromMs)) / spanMs}%`

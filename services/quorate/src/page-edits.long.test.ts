@@ -65,14 +65,16 @@ test('a setting of one node never lands on another', async ({ group, show }) => 
     await press(page, 'Save')
     await page.locator('dialog .problem').or(page.getByText('http.deadlineMs is ')).waitFor()
     for (const nodeid of [2, 3]) {
-      const setting = await group.node(nodeid).app.inject('/settings/http.deadlineMs')
-      is(setting.json().source, 'default')
+      const setting = await group
+        .node(nodeid)
+        .app.inject({ method: 'POST', url: '/queries/admin/setting', payload: { name: 'http.deadlineMs' } })
+      is(setting.json().result.source, 'default')
     }
   }
   await press(page, 'Change http.deadlineMs')
   await page.getByLabel('Value').fill('12345')
   // A load balancer can send the request to any node.
-  await page.route(/settings\/http/, async (route) => {
+  await page.route('**/commands/admin/setSetting', async (route) => {
     const url = route.request().url().replace(group.url(1), group.url(3))
     await route.fulfill({ response: await route.fetch({ url }) })
   })

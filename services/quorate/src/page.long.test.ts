@@ -176,8 +176,8 @@ test('the editor keeps text that the user types while a key is saved or its leas
   const page = await context.show('keys/typed')
   const field = page.getByLabel('Value', { exact: true })
   await field.fill('12')
-  await page.route(/keys\/typed/, async (route) => {
-    if (route.request().method() === 'PUT') await field.press('3')
+  await page.route('**/commands/store/put', async (route) => {
+    await field.press('3')
     await route.continue()
   })
   await page.getByRole('button', { name: 'Save' }).click()
@@ -199,7 +199,7 @@ test('the editor keeps text that the user types while a key is saved or its leas
 test('a new key is sent once, even if Ctrl+S is pressed twice', async (context) => {
   const page = await context.show('new-key')
   const sent: Route[] = []
-  await page.route(/keys\/twice/, (route) => void sent.push(route))
+  await page.route('**/commands/store/put', (route) => void sent.push(route))
   const name = page.getByLabel('Name', { exact: true })
   await name.fill('twice')
   await name.press('Control+s')
@@ -293,7 +293,9 @@ test('a key can be selected in the state tree even if it has the same name as th
 
 test('an empty log is not blamed on a filter that was cleared', async ({ show }) => {
   const page = await show('overview')
-  await page.route(/\/log\?/, (route) => route.fulfill({ json: { records: [], before: null } }))
+  await page.route('**/queries/admin/log', (route) =>
+    route.fulfill({ json: { result: { records: [], before: null } } }),
+  )
   await page.getByRole('link', { name: 'Log' }).click()
   const filter = page.getByPlaceholder('Filter')
   await filter.fill('x')
@@ -398,12 +400,17 @@ test('older entries that arrive after the filter has changed are left out', asyn
   const page = await context.show('log')
   const rows = page.getByRole('listbox').getByRole('option')
   await rows.first().waitFor()
-  const asked = new Promise<Route>((resolve) => page.route(/limit=200.*before=/, (route) => resolve(route)))
+  const asked = new Promise<Route>((resolve) =>
+    page.route('**/queries/admin/log', (route) => {
+      const { limit, before } = JSON.parse(`${route.request().postData()}`)
+      return limit === 200 && before !== undefined ? resolve(route) : route.continue()
+    }),
+  )
   await page.getByRole('listbox').press('End')
   const late = await asked
   await page.getByPlaceholder('Filter').fill('needle')
   await waitUntil(async () => (await rows.count()) === 1)
-  const responded = page.waitForResponse(/limit=200.*before=/)
+  const responded = page.waitForResponse((response) => response.request() === late.request())
   await late.continue()
   await (await responded).finished()
   await page.evaluate('new Promise((resolve) => setTimeout(resolve, 100))')

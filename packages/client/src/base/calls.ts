@@ -71,6 +71,8 @@ export interface QueryOptions extends HoldOptions {
 export interface StreamOptions {
   /** Stops the iteration, which then throws the signal's reason. Leaving the loop stops it, too. */
   readonly signal?: AbortSignal | undefined
+  /** Called with the URL of the node when the stream starts, and each time it continues after a lost connection. */
+  onOpen?(url: string): void
 }
 
 export interface WatchOptions<Input = unknown, Value = unknown> extends StreamOptions {
@@ -208,7 +210,7 @@ export class ServiceCalls<Types extends Operations = Record<Kind, AnyCalls>> {
   async *watch(
     name: string,
     input: unknown,
-    { signal, onStartOver, resume }: WatchOptions = {},
+    { onStartOver, resume, ...options }: WatchOptions = {},
   ): AsyncGenerator<unknown, void> {
     let last: Item | undefined
     const request = (): Request =>
@@ -218,7 +220,7 @@ export class ServiceCalls<Types extends Operations = Record<Kind, AnyCalls>> {
     for (let isAgain = false; ; isAgain = true) {
       let isFirst = true
       try {
-        for await (const items of this.#follow(request, signal, isAgain)) {
+        for await (const items of this.#follow(request, options, isAgain)) {
           const all = isFirst ? [...missedDeletions(known, items), ...items] : items
           isFirst = false
           last = items.at(-1) ?? last
@@ -233,9 +235,9 @@ export class ServiceCalls<Types extends Operations = Record<Kind, AnyCalls>> {
     }
   }
 
-  async *events({ signal }: StreamOptions = {}): AsyncGenerator<unknown, void> {
+  async *events(options: StreamOptions = {}): AsyncGenerator<unknown, void> {
     const request = (): Request => this.#request(`/events${this.#prefix}`, undefined)
-    for await (const items of this.#follow(request, signal, false)) for (const { data } of items) yield data
+    for await (const items of this.#follow(request, options, false)) for (const { data } of items) yield data
   }
 
   /**
@@ -275,7 +277,7 @@ export class ServiceCalls<Types extends Operations = Record<Kind, AnyCalls>> {
    */
   async *#follow(
     request: () => Request,
-    signal: AbortSignal | undefined,
+    { signal, onOpen }: StreamOptions,
     isPatient: boolean,
   ): AsyncGenerator<readonly Item[], void> {
     const stop = signal ?? new AbortController().signal
@@ -286,14 +288,15 @@ export class ServiceCalls<Types extends Operations = Record<Kind, AnyCalls>> {
       const { headers, ...rest } = request()
       return { ...rest, headers: { ...headers, ...(position && { 'last-event-id': position }) }, stays: true }
     }
-    const onOpen = (): void => {
+    const start = (url: string): void => {
       items = []
       rounds = 0
+      onOpen?.(url)
     }
     for (;;) {
       const retry = (isPatient || position !== undefined) && { untilMs: Number.POSITIVE_INFINITY }
       try {
-        const options = { ...retry, tryOthersOn: ['too-old'], onOpen }
+        const options = { ...retry, tryOthersOn: ['too-old'], onOpen: start }
         for await (const { event, data, id } of follow<unknown>(this.nodes, next, stop, options)) {
           if (event === 'failed') throw failedStream(data)
           if (event === 'position') position = id

@@ -28,8 +28,8 @@ export interface FollowOptions {
   readonly untilMs?: number
   /** Codes of rejections after which the other nodes are asked, besides `too-many-streams`. */
   readonly tryOthersOn?: readonly string[]
-  /** Called whenever a stream starts, before its first event. */
-  onOpen?(): void
+  /** Called whenever a stream starts, before its first event. `url` is that of its node. */
+  onOpen?(url: string): void
 }
 
 /** Pause between two streams. It doubles, up to `most`, while the nodes report that they have no majority. */
@@ -57,7 +57,7 @@ export async function* follow<Data = ServiceEvent['data']>(
     if (stream === undefined) throw errorOf(response)
     last = node
     retry = { signal, untilMs: Number.POSITIVE_INFINITY }
-    onOpen?.()
+    onOpen?.(node.url)
     let [isFirst, hasMajority] = [true, true]
     for await (const { event = 'message', data, id } of parseEvents(stream)) {
       // This node has lost its majority. Another node may have one.
