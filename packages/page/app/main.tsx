@@ -4,10 +4,6 @@ import { useSignal } from '@preact/signals'
 import type { FunctionComponent, JSX } from 'preact'
 import { render } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import { route } from './address.ts'
-import { Dialog } from './components.tsx'
-import { Drafts } from './drafts.tsx'
-import { Events } from './events.tsx'
 import {
   enterToken,
   followGroup,
@@ -20,17 +16,21 @@ import {
   prefixesOf,
   status,
   tokenWanted,
-} from './group.ts'
-import { Jobs } from './jobs.tsx'
-import { Keys } from './keys.tsx'
-import { Locks } from './locks.tsx'
-import { Log } from './log.tsx'
-import { listUserServices, Machine } from './machine.tsx'
-import { Overview } from './overview.tsx'
-import { Playground } from './playground.tsx'
-import { StandingText } from './problems.tsx'
-import { Settings } from './settings.tsx'
-import { scheme, switchScheme } from './theme.ts'
+} from './group/group.ts'
+import { route } from './shared/address.ts'
+import { Dialog } from './shared/components.tsx'
+import { Drafts } from './shared/drafts.tsx'
+import { StandingText } from './shared/problems.tsx'
+import { scheme, switchScheme } from './shared/theme.ts'
+import { Events } from './tabs/events/events.tsx'
+import { Jobs } from './tabs/jobs/jobs.tsx'
+import { Keys } from './tabs/keys/keys.tsx'
+import { Locks } from './tabs/locks/locks.tsx'
+import { Log } from './tabs/log/log.tsx'
+import { Overview } from './tabs/overview/overview.tsx'
+import { Playground } from './tabs/playground/playground.tsx'
+import { Settings } from './tabs/settings/settings.tsx'
+import { listUserServices, Machine } from './tabs/state/machine.tsx'
 
 interface Tab {
   /** The tab shows all addresses that start with one of these names. */

@@ -3,12 +3,12 @@
 import { describeSource, type Setting } from '@quorate/client'
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import { linkTo, route, show } from './address.ts'
-import { Dialog, EditorForm, Moment, Problem, RoleButton, Search } from './components.tsx'
-import { useDraft, useKept } from './drafts.tsx'
-import { bytes, duration, number } from './format.ts'
-import { nodes, now, useCommand, useLast, useQuery } from './group.ts'
-import type { Call } from './requests.ts'
+import { nodes, now, useCommand, useLast, useQuery } from '../../group/group.ts'
+import type { Call } from '../../group/requests.ts'
+import { linkTo, route, show } from '../../shared/address.ts'
+import { Dialog, EditorForm, Moment, Problem, RoleButton, Search } from '../../shared/components.tsx'
+import { useDraft, useKept } from '../../shared/drafts.tsx'
+import { bytes, duration, number } from '../../shared/format.ts'
 
 /** Settings have no stream of events. The tab asks again after this time, in milliseconds. */
 const refreshMs = 2_000

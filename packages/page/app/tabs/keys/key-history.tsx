@@ -3,11 +3,11 @@
 import type { KeyRevision } from '@quorate/client'
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
+import { useCommand, useLoaded } from '../../group/group.ts'
+import { Difference, Moment, Problem, SureButton } from '../../shared/components.tsx'
+import { bytes } from '../../shared/format.ts'
+import { readPages } from '../../shared/paged-rows.tsx'
 import { formatHex, isBinary, toBytes } from './binary.ts'
-import { Difference, Moment, Problem, SureButton } from './components.tsx'
-import { bytes } from './format.ts'
-import { useCommand, useLoaded } from './group.ts'
-import { readPages } from './paged-rows.tsx'
 
 const shownAtFirst = 20
 

@@ -4,7 +4,7 @@ import type { JobSpec, RunStatus } from '@quorate/client'
 import { formatInterval } from '@quorate/client/base'
 import { cronProblem, timesOfCron } from '@quorate/core/cron'
 import cronstrue from 'cronstrue'
-import { duration, millisecondsOf } from './format.ts'
+import { duration, millisecondsOf } from '../../shared/format.ts'
 
 /** The status of a run in words. */
 export const words: Readonly<Record<RunStatus, string>> = {

@@ -3,12 +3,12 @@
 import type { ServiceError, StatePart } from '@quorate/client'
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import { linkTo, show } from './address.ts'
-import { Changes, Problem } from './components.tsx'
-import { brief, full, number } from './format.ts'
-import { nodes, status, useQuery } from './group.ts'
-import { untag } from './plain-values.ts'
-import { Rows } from './rows.tsx'
+import { nodes, status, useQuery } from '../../group/group.ts'
+import { linkTo, show } from '../../shared/address.ts'
+import { Changes, Problem } from '../../shared/components.tsx'
+import { brief, full, number } from '../../shared/format.ts'
+import { untag } from '../../shared/plain-values.ts'
+import { Rows } from '../../shared/rows.tsx'
 
 /** A part of the state after an entry of the log. An empty path means the whole state. */
 interface Place {

@@ -2,15 +2,15 @@
 
 import type { EffectInfo, MachineField, MachineList, TableRow, TimerInfo } from '@quorate/client'
 import type { ComponentChild, ComponentChildren, JSX } from 'preact'
-import { linkTo, route, show } from './address.ts'
-import { At, Changes, Empty, Moment, Problem, Search, Split } from './components.tsx'
-import { useKept } from './drafts.tsx'
-import { brief, full, number } from './format.ts'
-import { now, useLast, useQuery } from './group.ts'
-import { Select } from './job-tools.tsx'
-import { untag } from './plain-values.ts'
-import type { Query } from './requests.ts'
-import { Rows } from './rows.tsx'
+import { now, useLast, useQuery } from '../../group/group.ts'
+import type { Query } from '../../group/requests.ts'
+import { linkTo, route, show } from '../../shared/address.ts'
+import { At, Changes, Empty, Moment, Problem, Search, Split } from '../../shared/components.tsx'
+import { useKept } from '../../shared/drafts.tsx'
+import { brief, full, number } from '../../shared/format.ts'
+import { untag } from '../../shared/plain-values.ts'
+import { Rows } from '../../shared/rows.tsx'
+import { Select } from '../jobs/job-tools.tsx'
 
 interface ViewProps {
   readonly service: string

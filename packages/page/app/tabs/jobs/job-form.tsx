@@ -3,10 +3,6 @@
 import type { JobDetails, JobSpec } from '@quorate/client'
 import type { ComponentChildren, JSX } from 'preact'
 import { useEffect, useId, useRef, useState } from 'preact/hooks'
-import { linkBeside, linkTo, show } from './address.ts'
-import { Conflict, EditorForm, Problem, RoleButton } from './components.tsx'
-import { type FormDraft, useDraft } from './drafts.tsx'
-import { millisecondsOf, ownTimeZone } from './format.ts'
 import {
   enterToken,
   isRestricted,
@@ -16,7 +12,12 @@ import {
   prefixesOf,
   useCommand,
   useQuery,
-} from './group.ts'
+} from '../../group/group.ts'
+import { linkBeside, linkTo, show } from '../../shared/address.ts'
+import { Conflict, EditorForm, Problem, RoleButton } from '../../shared/components.tsx'
+import { type FormDraft, useDraft } from '../../shared/drafts.tsx'
+import { millisecondsOf, ownTimeZone } from '../../shared/format.ts'
+import { applyEdit, withLineFeeds } from '../../shared/line-ends.ts'
 import {
   edited,
   type FieldValues,
@@ -28,7 +29,6 @@ import {
 } from './job-draft.ts'
 import { shownTimes, Times } from './job-tools.tsx'
 import { events, nextTimes, whenOf } from './job-words.ts'
-import { applyEdit, withLineFeeds } from './line-ends.ts'
 
 const scheduleTitles: Readonly<Record<Schedule, string>> = {
   every: 'Every …',

@@ -2,15 +2,15 @@
 
 import type { RunDetails, RunInfo, RunStatus } from '@quorate/client'
 import type { JSX } from 'preact'
-import { linkBeside, linkTo, route, show } from './address.ts'
+import { now, useCommand, useQuery } from '../../group/group.ts'
+import { linkBeside, linkTo, route, show } from '../../shared/address.ts'
+import { At, Empty, Moment, Problem, RoleButton, SureButton } from '../../shared/components.tsx'
+import { useKept } from '../../shared/drafts.tsx'
+import { number, timeTaken } from '../../shared/format.ts'
+import { PagedRows } from '../../shared/paged-rows.tsx'
 import { Attempts } from './attempts.tsx'
-import { At, Empty, Moment, Problem, RoleButton, SureButton } from './components.tsx'
-import { useKept } from './drafts.tsx'
-import { number, timeTaken } from './format.ts'
-import { now, useCommand, useQuery } from './group.ts'
 import { JobTools, Select } from './job-tools.tsx'
 import { events, words } from './job-words.ts'
-import { PagedRows } from './paged-rows.tsx'
 
 /** Duration of the current or last attempt; `null` before the first attempt and between two attempts. */
 export const durationOf = ({ status, startedMs, endedMs }: RunInfo, nowMs: number): number | null =>

@@ -9,9 +9,9 @@ import type {
   PlaygroundReport,
   PlaygroundState,
   PlaygroundStep,
-} from '../src/playground.ts'
-import { formatEntryLine } from './entry-line.ts'
-import { isShown, nodes } from './group.ts'
+} from '../../../src/playground.ts'
+import { isShown, nodes } from '../../group/group.ts'
+import { formatEntryLine } from '../log/entry-line.ts'
 
 const addressOf = (path: string, query = ''): string =>
   `playground/${path}?token=${encodeURIComponent(nodes.token.value ?? '')}${query}`

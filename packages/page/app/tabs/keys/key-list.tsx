@@ -2,15 +2,15 @@
 
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import { linkToSubject, route, show, subject } from './address.ts'
+import { commandsDone, isRestricted, prefixesOf, useLast, useLoaded, usePulse } from '../../group/group.ts'
+import { linkToSubject, route, show, subject } from '../../shared/address.ts'
+import { Empty, Problem, RoleButton, Search } from '../../shared/components.tsx'
+import { useKept } from '../../shared/drafts.tsx'
+import { number } from '../../shared/format.ts'
+import { readPages } from '../../shared/paged-rows.tsx'
+import { Rows } from '../../shared/rows.tsx'
 import { formatHex, isBinary, toBytes } from './binary.ts'
-import { Empty, Problem, RoleButton, Search } from './components.tsx'
-import { useKept } from './drafts.tsx'
-import { number } from './format.ts'
-import { commandsDone, isRestricted, prefixesOf, useLast, useLoaded, usePulse } from './group.ts'
 import { type Folders, foldersOf, type KeyRow, listRows } from './key-tree.ts'
-import { readPages } from './paged-rows.tsx'
-import { Rows } from './rows.tsx'
 
 const pageSize = 500
 

@@ -4,11 +4,11 @@ import type { LogRecord, ServiceError, StateChange } from '@quorate/client'
 import { structuredPatch } from 'diff'
 import type { ButtonHTMLAttributes, ComponentChildren, JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
+import { denialOf, now, useCommand, useQuery } from '../group/group.ts'
+import type { Call } from '../group/requests.ts'
 import { linkTo } from './address.ts'
 import { dayAndTime, duration, exactTime, full, number } from './format.ts'
-import { denialOf, now, useCommand, useQuery } from './group.ts'
 import { untag } from './plain-values.ts'
-import type { Call } from './requests.ts'
 
 /** Shows how long ago something happened, or how soon it will happen. The exact time appears on hover. */
 export function Moment({ ms }: { readonly ms: number }): JSX.Element {

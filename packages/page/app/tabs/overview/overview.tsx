@@ -2,12 +2,12 @@
 
 import type { Status } from '@quorate/client'
 import type { JSX } from 'preact'
+import { status } from '../../group/group.ts'
+import { number } from '../../shared/format.ts'
+import { Problems } from '../../shared/problems.tsx'
 import { Charts } from './charts.tsx'
-import { number } from './format.ts'
-import { status } from './group.ts'
 import { NodeGraph } from './node-graph.tsx'
 import { NodeList } from './node-list.tsx'
-import { Problems } from './problems.tsx'
 import { ServiceTiles } from './service-tiles.tsx'
 
 export function Overview(): JSX.Element | null {

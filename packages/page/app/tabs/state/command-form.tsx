@@ -3,7 +3,13 @@
 import { plainJson, resultOf, ServiceCalls } from '@quorate/client/base'
 import type { JSX } from 'preact'
 import { useId, useState } from 'preact/hooks'
-import { linkTo } from './address.ts'
+import { denialOf, type Fetched, status, useCommand, useQuery } from '../../group/group.ts'
+import type { Call, Query } from '../../group/requests.ts'
+import { linkTo } from '../../shared/address.ts'
+import { EditorForm, Problem } from '../../shared/components.tsx'
+import { useDraft } from '../../shared/drafts.tsx'
+import { brief, full, number } from '../../shared/format.ts'
+import { findJsonProblem, ValueField } from '../../shared/value-field.tsx'
 import {
   buildInput,
   type FieldValues,
@@ -12,12 +18,6 @@ import {
   listFields,
   nameField,
 } from './command-input.ts'
-import { EditorForm, Problem } from './components.tsx'
-import { useDraft } from './drafts.tsx'
-import { brief, full, number } from './format.ts'
-import { denialOf, type Fetched, status, useCommand, useQuery } from './group.ts'
-import type { Call, Query } from './requests.ts'
-import { findJsonProblem, ValueField } from './value-field.tsx'
 
 export interface ExposedCommand {
   readonly name: string

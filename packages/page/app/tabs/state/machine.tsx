@@ -5,11 +5,11 @@
 
 import type { MachineShape } from '@quorate/client'
 import type { JSX } from 'preact'
-import { linkTo, route } from './address.ts'
+import { denialOf, isRestricted, status, usePulse, useQuery } from '../../group/group.ts'
+import { linkTo, route } from '../../shared/address.ts'
+import { Empty, Problem } from '../../shared/components.tsx'
+import { number } from '../../shared/format.ts'
 import { CommandForm, type ExposedCommand, useCommands } from './command-form.tsx'
-import { Empty, Problem } from './components.tsx'
-import { number } from './format.ts'
-import { denialOf, isRestricted, status, usePulse, useQuery } from './group.ts'
 import { EffectList, FieldValue, TableView, TimerList } from './machine-lists.tsx'
 
 /** These services have their own tabs. */

@@ -1,9 +1,9 @@
 // One readable line for each record of the log, such as `put app/size = 10 by ann`.
 
 import type { LogRecord } from '@quorate/client'
-import { formatHex, isBinary } from './binary.ts'
-import { duration } from './format.ts'
-import { untag } from './plain-values.ts'
+import { duration } from '../../shared/format.ts'
+import { untag } from '../../shared/plain-values.ts'
+import { formatHex, isBinary } from '../keys/binary.ts'
 
 /** Returns a line that starts with the record's name. It ends with the reason if the record was rejected or has failed. */
 export function formatEntryLine({

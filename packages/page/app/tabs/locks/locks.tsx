@@ -3,7 +3,8 @@
 import type { LockInfo, RequestInfo, SessionInfo } from '@quorate/client'
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import { linkToSubject, route, show, subject } from './address.ts'
+import { denialOf, isRestricted, leaseNews, maySee, timeOfDay, useNews, useQuery } from '../../group/group.ts'
+import { linkToSubject, route, show, subject } from '../../shared/address.ts'
 import {
   Confirm,
   Empty,
@@ -14,11 +15,10 @@ import {
   Search,
   Since,
   Split,
-} from './components.tsx'
-import { useKept } from './drafts.tsx'
-import { number } from './format.ts'
-import { denialOf, isRestricted, leaseNews, maySee, timeOfDay, useNews, useQuery } from './group.ts'
-import { PagedRows } from './paged-rows.tsx'
+} from '../../shared/components.tsx'
+import { useKept } from '../../shared/drafts.tsx'
+import { number } from '../../shared/format.ts'
+import { PagedRows } from '../../shared/paged-rows.tsx'
 
 const kinds = { locks: 'Locks', sessions: 'Sessions' } as const
 

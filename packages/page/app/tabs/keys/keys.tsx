@@ -3,15 +3,32 @@
 import type { KeyValue } from '@quorate/client'
 import type { JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
-import { linkToSubject, route, show, subject } from './address.ts'
+import {
+  denialOf,
+  leaseNews,
+  mayUse,
+  now,
+  prefixesOf,
+  timeOfDay,
+  useCommand,
+  useQuery,
+} from '../../group/group.ts'
+import { linkToSubject, route, show, subject } from '../../shared/address.ts'
+import {
+  Conflict,
+  EditorForm,
+  Moment,
+  Problem,
+  RoleButton,
+  Split,
+  SureButton,
+} from '../../shared/components.tsx'
+import { useDraft } from '../../shared/drafts.tsx'
+import { bytes } from '../../shared/format.ts'
+import { ValueField } from '../../shared/value-field.tsx'
 import { formatHexDump, isBinary, toBytes } from './binary.ts'
-import { Conflict, EditorForm, Moment, Problem, RoleButton, Split, SureButton } from './components.tsx'
-import { useDraft } from './drafts.tsx'
-import { bytes } from './format.ts'
-import { denialOf, leaseNews, mayUse, now, prefixesOf, timeOfDay, useCommand, useQuery } from './group.ts'
 import { History } from './key-history.tsx'
 import { KeyList, useKeyTree } from './key-list.tsx'
-import { ValueField } from './value-field.tsx'
 
 export function Keys(): JSX.Element {
   const name = subject.value

@@ -3,10 +3,10 @@
 import type { Page } from '@quorate/client'
 import type { ComponentChild, JSX } from 'preact'
 import { useState } from 'preact/hooks'
+import { nodes, useLast, useLoaded } from '../group/group.ts'
+import type { Query } from '../group/requests.ts'
 import { Problem } from './components.tsx'
 import { number } from './format.ts'
-import { nodes, useLast, useLoaded } from './group.ts'
-import type { Query } from './requests.ts'
 import { Rows, type RowsProps } from './rows.tsx'
 
 interface PagedRowsProps<Input, Item> extends Omit<RowsProps<Item>, 'items' | 'onEnd' | 'head'> {

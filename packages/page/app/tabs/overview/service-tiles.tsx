@@ -2,10 +2,10 @@
 
 import type { JobTotals, MachineShape } from '@quorate/client'
 import type { JSX } from 'preact'
-import { Problem } from './components.tsx'
-import { number } from './format.ts'
-import { isRestricted, prefixesOf, status, usePulse, useQuery } from './group.ts'
-import { stale } from './requests.ts'
+import { isRestricted, prefixesOf, status, usePulse, useQuery } from '../../group/group.ts'
+import { stale } from '../../group/requests.ts'
+import { Problem } from '../../shared/components.tsx'
+import { number } from '../../shared/format.ts'
 
 interface Stat {
   readonly label: string

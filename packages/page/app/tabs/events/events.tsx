@@ -3,12 +3,12 @@
 import type { GroupEvent, ServiceError } from '@quorate/client'
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import { Problem, Search } from './components.tsx'
-import { useKept } from './drafts.tsx'
-import { clock, exactTime, timeTaken } from './format.ts'
-import { status, useWatch } from './group.ts'
-import { Links } from './problems.tsx'
-import { findEventSubjects, rewordHints } from './subjects.ts'
+import { status, useWatch } from '../../group/group.ts'
+import { Problem, Search } from '../../shared/components.tsx'
+import { useKept } from '../../shared/drafts.tsx'
+import { clock, exactTime, timeTaken } from '../../shared/format.ts'
+import { Links } from '../../shared/problems.tsx'
+import { findEventSubjects, rewordHints } from '../../shared/subjects.ts'
 
 /** Events that the tab keeps. */
 const keptMax = 1_000

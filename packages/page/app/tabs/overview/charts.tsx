@@ -4,9 +4,9 @@ import type { Sample, Status } from '@quorate/client'
 import type { JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import uPlot from 'uplot'
-import { clock, latency, number } from './format.ts'
-import { isShown, nodes, status, useQuery } from './group.ts'
-import { scheme } from './theme.ts'
+import { isShown, nodes, status, useQuery } from '../../group/group.ts'
+import { clock, latency, number } from '../../shared/format.ts'
+import { scheme } from '../../shared/theme.ts'
 
 const shownMs = 600_000
 

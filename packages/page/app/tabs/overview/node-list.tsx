@@ -3,10 +3,10 @@
 import type { NodeReport, Status } from '@quorate/client'
 import type { JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
-import { route } from './address.ts'
-import { Confirm, Problem, RoleButton, Since } from './components.tsx'
-import { bytes, latency, number } from './format.ts'
-import { isRestricted, status, useCommand } from './group.ts'
+import { isRestricted, status, useCommand } from '../../group/group.ts'
+import { route } from '../../shared/address.ts'
+import { Confirm, Problem, RoleButton, Since } from '../../shared/components.tsx'
+import { bytes, latency, number } from '../../shared/format.ts'
 
 const columns = [
   ['Node', 'Node id and host name'],

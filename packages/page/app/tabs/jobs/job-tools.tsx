@@ -2,9 +2,9 @@
 
 import type { JobSpec } from '@quorate/client'
 import type { ComponentChildren, JSX } from 'preact'
-import { route, show } from './address.ts'
-import { At, ListChoice, RoleButton, Search } from './components.tsx'
-import { ownTimeZone } from './format.ts'
+import { route, show } from '../../shared/address.ts'
+import { At, ListChoice, RoleButton, Search } from '../../shared/components.tsx'
+import { ownTimeZone } from '../../shared/format.ts'
 
 const views = { jobs: 'Jobs', timeline: 'Timeline', runs: 'Runs' } as const
 
