@@ -10,7 +10,7 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { nodeListProgram, programForThisHost } from '@quorate/privileged'
+import { programForThisHost } from '@quorate/privileged'
 import { build } from 'vite'
 import { createManPages } from './docs/man-pages.ts'
 import { root } from './root.ts'
@@ -35,7 +35,7 @@ export async function buildDeb(folder: string): Promise<string> {
   await buildProgram(source)
   writeFileSync(join(source, 'debian/changelog'), await changelog())
   writeFileSync(join(source, 'build/quorate/privileged.pl'), programForThisHost())
-  writeFileSync(join(source, 'build/quorate/nodelist.pl'), nodeListProgram)
+  copyFileSync(join(root, 'services/privileged/src/node-list.pl'), join(source, 'build/quorate/nodelist.pl'))
   await writeManPages(join(source, 'build/man'))
   await run('dpkg-buildpackage', ['--build=binary', '--no-sign'], source)
   const name = readdirSync(parent).find((each) => each.endsWith('.deb')) as string

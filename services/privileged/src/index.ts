@@ -12,5 +12,4 @@ export {
   managedMark,
   type NodeEntry,
   type NodeListChanges,
-  nodeListProgram,
 } from './node-list.ts'

@@ -8,7 +8,9 @@ import { join } from 'node:path'
 import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { temporaryFolder } from '../../../scripts/temporary-folder.ts'
-import { editNodeList, leaveCluster, managedMark, type NodeEntry, nodeListProgram } from './node-list.ts'
+import { editNodeList, leaveCluster, managedMark, type NodeEntry } from './node-list.ts'
+
+const editor = join(import.meta.dirname, 'node-list.pl')
 
 const formatNode = (nodeid: number, name: string, extra: string = ''): string =>
   `  node {\n    nodeid: ${nodeid}\n    name: ${name}\n    ring0_addr: 10.0.0.${nodeid}\n${extra}  }\n`
@@ -37,7 +39,7 @@ async function open(conf: string = formatConf(founder)) {
   writeFileSync(join(folder, 'systemctl'), `#!/bin/sh\necho "$@" >>${folder}/calls`, { mode: 0o755 })
   const env = { PATH: `${folder}:${process.env['PATH']}` }
   const server = createServer({ allowHalfOpen: true }, (connection) => {
-    const child = spawn('perl', ['-e', nodeListProgram, etc, storage, folder], {
+    const child = spawn('perl', [editor, etc, storage, folder], {
       env,
       stdio: ['pipe', 'pipe', 'ignore'],
     })

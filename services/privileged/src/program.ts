@@ -2,6 +2,7 @@
 //
 // With a file of users as its argument, it is the privileged process, and runs commands as these users. Without an
 // argument, it runs commands as its own user. README.md says what it trusts, and why it is written in Perl.
+// It is a string, and no .pl file, so that a bundler includes it in a user's application without a special loader.
 //
 // Requests arrive on stdin, and responses leave on stdout. Each message is a list of strings. The message and each
 // string start with their length in 4 bytes. ID is a number that the service chooses for a run.

@@ -1,5 +1,6 @@
 // The program of the guard process. It is written in Perl, because a Node.js process takes more than ten times as long
 // to start. Debian always has Perl (package `perl-base`), but few of its modules, so the program uses none.
+// It is a string, and no .pl file, so that a bundler includes it in a user's application without a special loader.
 //
 // The parent writes these lines to the guard's stdin:
 //
