@@ -49,7 +49,6 @@ export const responseMeanings: Readonly<Record<string, string>> = {
   outdated: '`quorate fenced`: the node may have started again since this fencing.',
   'port-closed': 'TLS is enabled, but the node cannot open its port.',
   'wrong-node': 'The request is for another node. Send it to that node.',
-  'read-only': 'The node reads this setting from a file. Change it there.',
   rejected: 'The change of the voters or the `force` would do harm, or is needless. The message says why.',
   'run-ended': 'The run has ended or was given up. Stop its handler.',
   starting: 'The nodes of the playground are starting. Try again.',

@@ -2,10 +2,10 @@
 // cmap-changes.long.test.ts.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import { configMapContract } from '@quorate/cmap-config/contracts'
 import { CorosyncCluster } from '@quorate/testkit'
 import { equal, is, match, ok } from 'uvu/assert'
 import { clusterTest } from '../support/cluster-test.ts'
+import { configMapContract } from '../support/config-map-contract.ts'
 import { codeOf } from '../support/programs/cmap-client.ts'
 import { type ConfigMapProgram, startConfigMap, waitForSets } from '../support/programs/config-map-client.ts'
 import { failureOf } from '../support/programs/cpg-client.ts'

@@ -2,8 +2,7 @@
 // Corosync's client libraries. If one is missing, the error names the package to install.
 
 import { spawnSync } from 'node:child_process'
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { test } from 'uvu'
@@ -19,21 +18,16 @@ const entryPoints = readdirSync(packages).flatMap((folder) => {
     .map((path) => `${name}${path.slice(1)}`)
 })
 
-const folder = mkdtempSync(join(tmpdir(), 'quorate-import-'))
-const file = join(folder, 'map.json')
-writeFileSync(file, '{ "totem": { "token": 1500 } }')
-
 const program = `
   import { readFileSync } from 'node:fs'
   for (const entryPoint of ${JSON.stringify(entryPoints)}) await import(entryPoint)
   const nativeLibraries = () =>
     [...new Set(readFileSync('/proc/self/maps', 'utf8').match(/[^/]*(koffi|libcpg|libquorum|libvotequorum|libcmap)[^/]*$/gm))]
-  const { Cmap, CmapConnection, configuredTotem, FileMap, liveConfig } = await import('@quorate/cmap-config')
+  const { Cmap, CmapConnection, configuredTotem, liveConfig, MemoryMap } = await import('@quorate/cmap-config')
   const { Cpg, Quorum, VoteQuorum } = await import('@quorate/cpg-transport')
-  const map = await FileMap.open({ path: ${JSON.stringify(file)} })
+  const map = new MemoryMap({ 'totem.token': 1500 })
   const config = await liveConfig({ map, ...configuredTotem })
   await config.close()
-  await map.close()
   const loadedBefore = nativeLibraries()
   const connect = [Cpg, Quorum, VoteQuorum, CmapConnection, Cmap].map((type) => () => type.open())
   connect.push(async () => liveConfig({ map: await Cmap.open(), ...configuredTotem }))
@@ -48,7 +42,7 @@ interface Outcome {
   readonly loadedBefore: readonly string[]
   /** Native libraries that were loaded after all attempts. */
   readonly loadedAfter: readonly string[]
-  /** Value from the configuration file. */
+  /** Value from the map in memory. */
   readonly tokenMs: number
   /** The error of each attempt; `null` if it succeeded. */
   readonly errors: readonly ({ readonly code: string; readonly message: string } | null)[]
@@ -70,8 +64,8 @@ function installedLibraries(): string[] {
   return lines.map((line) => line.split(' => ')[1] ?? '')
 }
 
-test('importing every package and reading a configuration file load no native library', () => {
-  ok(entryPoints.includes('@quorate/cmap-config/contracts'))
+test('importing every package and reading a map in memory load no native library', () => {
+  ok(entryPoints.includes('@quorate/core/contracts'))
   const { loadedBefore, loadedAfter, tokenMs } = run()
   is(tokenMs, 1500)
   equal(loadedBefore, [])
@@ -102,7 +96,5 @@ hidingTest('if a client library is missing, connecting fails and names the packa
     match(errors[i]?.message ?? '', `apt-get install ${name}`)
   })
 })
-
-test('the temporary folder is removed', () => rmSync(folder, { recursive: true }))
 
 test.run()

@@ -1,10 +1,10 @@
 // Tracking with libcmap on a real daemon: which changes are reported, to whom, and what handlers may do.
 
 import type { CmapValue } from '@quorate/cmap-config'
-import { configMapContract } from '@quorate/cmap-config/contracts'
 import type { CorosyncCluster } from '@quorate/testkit'
 import { equal, is } from 'uvu/assert'
 import { clusterTest, sharedCluster, shortTokenMs } from '../support/cluster-test.ts'
+import { configMapContract } from '../support/config-map-contract.ts'
 import {
   type CmapProgram,
   changesOf,

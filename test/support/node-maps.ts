@@ -11,3 +11,14 @@ export function createNodeMaps(): (nodeid: number) => MemoryMap {
     return map
   }
 }
+
+/** Makes a map contain exactly these nested values, in one reload. Lists become keys with positions. */
+export async function reloadMap(map: MemoryMap, values: object): Promise<void> {
+  const deletions = (await map.entries()).map(({ key }) => [key, undefined])
+  map.change(Object.fromEntries([...deletions, ...flatten(values, '')]), 'reload')
+}
+
+const flatten = (values: object, prefix: string): (readonly [string, string])[] =>
+  Object.entries(values).flatMap(([name, value]) =>
+    typeof value === 'object' ? flatten(value, `${prefix}${name}.`) : [[prefix + name, `${value}`] as const],
+  )

@@ -61,7 +61,7 @@ test('a change that arrived before the entries were read does not replace the va
     for (const each of chain) known.take(each)
     known.settle([entry('k', 3)])
     known.flush()
-    equal(number(known.get('k')), 3)
+    equal(number(known.entries[0]), 3)
   }
 })
 
@@ -89,7 +89,7 @@ test('the reported changes lead from the value that was read to the newest value
       for (const each of changes.slice(0, held)) known.take(each)
       known.settle(values[read] === undefined ? [] : [entry('k', values[read] as number)])
       known.flush()
-      const first = number(known.get('k'))
+      const first = number(known.entries[0])
       const reported = takeEach(known, changes.slice(held))
       equal(reported, steps.slice(steps.length - reported.length), `${read} changes read, ${held} received`)
       equal(reported.length === 0 ? 4 : steps[steps.length - reported.length]?.[1], first)

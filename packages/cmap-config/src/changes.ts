@@ -1,4 +1,4 @@
-// Code that `Cmap` and `FileMap` share. It compares entries, collects changes into sets, and iterates over the sets.
+// Compares the entries of a map, collects changes into sets, and iterates over the sets.
 
 import { isDeepStrictEqual } from 'node:util'
 import type { CmapChange } from './cmap/handle.ts'
@@ -26,10 +26,6 @@ export class KnownEntries {
   /** The reported values, sorted by key. */
   get entries(): CmapEntry[] {
     return [...this.#reported].map(([key, value]) => ({ key, ...value })).sort(byKey)
-  }
-
-  get(key: string): CmapValue | undefined {
-    return this.#reported.get(key)
   }
 
   take(change: CmapChange): void {

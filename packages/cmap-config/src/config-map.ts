@@ -39,7 +39,7 @@ export interface ChangesOptions {
   readonly signal?: AbortSignal
 }
 
-/** Configuration of a running Corosync (`Cmap`) or of a file (`FileMap`). It can be read and followed. */
+/** Configuration of a running Corosync (`Cmap`). It can be read and followed. */
 export interface ConfigMap extends AsyncDisposable {
   /**
    * Returns a key's value with its type and length. If `type` is given, returns only the value.

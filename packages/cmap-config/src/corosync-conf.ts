@@ -136,7 +136,7 @@ interface Level {
 }
 
 /** Returns the file and all its sections. Each section comes before those that it contains. */
-export function levelsIn(entries: ConfEntry[]): Level[] {
+function levelsIn(entries: ConfEntry[]): Level[] {
   return withSections({ section: undefined, entries, names: '', prefix: '' })
 }
 
@@ -185,18 +185,6 @@ function appendSection(above: Level, name: string, selector?: string): Level {
  * @throws {CorosyncConfError} the text is not valid; names the line and the mistake
  */
 export function parseCorosyncConf(text: string): CorosyncConf {
-  return new CorosyncConf(parseWithLines(text).entries)
-}
-
-export interface ParsedConf {
-  readonly entries: ConfEntry[]
-  /** Line number of each entry, counted from 1. For a section, its first line. */
-  readonly lines: ReadonlyMap<ConfEntry, number>
-}
-
-const tooDeep = 'The path of this section is too long for keys in CMAP. Use fewer levels or shorter names.'
-
-export function parseWithLines(text: string): ParsedConf {
   const entries: ConfEntry[] = []
   const lines = new Map<ConfEntry, number>()
   /** Sections without a closing brace so far. */
@@ -217,10 +205,12 @@ export function parseWithLines(text: string): ParsedConf {
     }
   }
   const unclosed = open.at(-1)
-  if (unclosed === undefined) return { entries, lines }
+  if (unclosed === undefined) return new CorosyncConf(entries)
   const problem = `The section "${unclosed.name}" is never closed; add "}".`
   throw new CorosyncConfError(lines.get(unclosed) as number, problem)
 }
+
+const tooDeep = 'The path of this section is too long for keys in CMAP. Use fewer levels or shorter names.'
 
 /** Returns `undefined` for an empty line, and `}` for the end of a section. */
 function readLine(raw: string, line: number): ConfEntry | '}' | undefined {
@@ -313,12 +303,9 @@ export class CorosyncConfError extends Error {
   override readonly name: string = 'CorosyncConfError'
   /** Number of the wrong line, counted from 1. */
   readonly line: number
-  /** The message without the name of the file and the line. */
-  readonly problem: string
 
   constructor(line: number, problem: string) {
     super(`corosync.conf, line ${line}: ${problem}`)
     this.line = line
-    this.problem = problem
   }
 }

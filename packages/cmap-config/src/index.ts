@@ -43,8 +43,6 @@ export {
   formatCorosyncConf,
   parseCorosyncConf,
 } from './corosync-conf.ts'
-export { ConfigFileError } from './file-entries.ts'
-export { FileMap, type FileMapOptions } from './file-map.ts'
 export {
   type ConfigChange,
   type ConfigDifference,

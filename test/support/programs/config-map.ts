@@ -14,7 +14,7 @@ import {
   CorosyncError,
   type Tracking,
 } from '@quorate/cmap-config'
-import { configMapContract, type OpenedMap } from '@quorate/cmap-config/contracts'
+import { configMapContract, type OpenedMap } from '../config-map-contract.ts'
 import { named, report, serve } from '../remote.ts'
 import { hangLimitMs } from '../wait-until.ts'
 

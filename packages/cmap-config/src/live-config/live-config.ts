@@ -6,7 +6,7 @@ import { ConfigError, type ConfigProblem, describeProblems, reportNew, spellChec
 import { type Accepted, accept, firstReading, type Readings } from './schema.ts'
 
 export interface LiveConfigOptions<Schema extends StandardSchemaV1> {
-  /** A `Cmap`, a `FileMap`, or a `StoreClient`. In the store, slashes take the place of dots. */
+  /** A `Cmap`, a `MemoryMap`, or a `StoreClient`. In the store, slashes take the place of dots. */
   readonly map: ConfigSource
   /**
    * Section of the map, with or without the final dot: `service` stands for all keys that start with `service.`, and

@@ -2,7 +2,7 @@
 
 import dns from 'node:dns'
 import { once } from 'node:events'
-import { copyFileSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { copyFileSync, mkdtempSync, rmSync } from 'node:fs'
 import { Agent, request } from 'node:https'
 import { connect, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
@@ -13,12 +13,13 @@ import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { TLSSocket } from 'node:tls'
 import { Nodes } from '@quorate/client/base'
-import { FileMap } from '@quorate/cmap-config'
+import { MemoryMap } from '@quorate/cmap-config'
 import { defineMachine, MemoryNetwork } from '@quorate/core'
 import { pino } from 'pino'
 import { suite } from 'uvu'
 import { equal, is, match, throws, unreachable } from 'uvu/assert'
 import { countPolls } from '../../../../test/support/count-polls.ts'
+import { reloadMap } from '../../../../test/support/node-maps.ts'
 import { certify } from '../../../../test/support/self-signed-certificate.ts'
 import { allow } from '../adapters/http/access.ts'
 import type { Routes } from '../adapters/http/schemas.ts'
@@ -37,36 +38,39 @@ import { openNode } from './node.ts'
 
 interface Context {
   folder: string
-  /** File with the configuration of all nodes. */
-  map: FileMap
+  /** The maps of the nodes 1 to 3. */
+  maps: readonly MemoryMap[]
   open: (options?: DevOptions) => Promise<CounterGroup>
   group: CounterGroup | undefined
 }
 
 const test = suite<Context>('node')
 
-const configure = ({ folder }: Pick<Context, 'folder'>, service: object): void =>
-  writeFileSync(join(folder, 'config.json'), JSON.stringify({ quorate: { dev: service } }))
+const configure = ({ maps }: Context, service: object): Promise<unknown> =>
+  Promise.all(maps.map((map) => reloadMap(map, { quorate: { dev: service } })))
+
+const withMaps = ({ maps }: Context): DevOptions => ({
+  optionsOf: (nodeid) => ({ map: maps[nodeid - 1] as MemoryMap }),
+})
 
 test.before.each(async (context) => {
   context.folder = mkdtempSync(join(tmpdir(), 'quorate-node-'))
-  configure(context, { http: patientLimits })
-  context.map = await FileMap.open({ path: join(context.folder, 'config.json'), lookIntervalMs: 10 })
+  context.maps = [1, 2, 3].map(() => new MemoryMap())
+  await configure(context, { http: patientLimits })
   context.open = async (options = {}) => {
-    context.group = await openCounters({ map: context.map, ...options })
+    context.group = await openCounters({ ...withMaps(context), ...options })
     return context.group
   }
 })
 test.after.each(async (context) => {
   await context.group?.close()
   context.group = undefined
-  await context.map.close()
   rmSync(context.folder, { recursive: true })
 })
 
 /** Sets the deadline of all nodes, and waits until they use it. */
 async function setDeadline(context: Context, deadlineMs: number): Promise<void> {
-  configure(context, { http: { deadlineMs } })
+  await configure(context, { http: { deadlineMs } })
   while (context.group?.nodes.some(({ service }) => service.limits.deadlineMs !== deadlineMs)) await sleep(5)
 }
 
@@ -233,7 +237,7 @@ test('idle connections and incomplete requests do not keep a node from shutting 
 
 test("the group uses the leader's settings, and each node its own limits", async (context) => {
   const http = { ...patientLimits, streamsPerClientMax: 7 }
-  configure(context, { most: 7, http })
+  await configure(context, { most: 7, http })
   const group = await context.open()
   const { replica, service } = group.node(2)
   const configured = async (most: number): Promise<void> => {
@@ -242,7 +246,7 @@ test("the group uses the leader's settings, and each node its own limits", async
   await configured(7)
   is((await add(group.url(3), 8)).status, 507)
   equal(service.limits, { ...http, pollsPerClientMax: 10_000 })
-  configure(context, { most: 8, http: patientLimits, limits: { openCommandsMax: 300 } })
+  await configure(context, { most: 8, http: patientLimits, limits: { openCommandsMax: 300 } })
   await configured(8)
   equal([service.limits.streamsPerClientMax, replica.bounds.limits.openCommandsMax], [1_000, 300])
 })
@@ -341,11 +345,10 @@ test('a node closes its replica even if its routes fail to close', async () => {
 test('a node that fails to open leaves nothing behind', async () => {
   // The second call of `track` comes after the replica was opened.
   let tracked = 0
-  const failing: Pick<FileMap, 'track'> = {
-    track: async () => {
-      if (++tracked === 2) throw new Error('no map')
-      return { entries: [], stop: () => undefined }
-    },
+  const failing = new MemoryMap()
+  failing.track = async () => {
+    if (++tracked === 2) throw new Error('no map')
+    return { entries: [], stop: () => undefined }
   }
   const options = alone()
   const opening = openNode(service, { ...options, map: failing })
@@ -378,10 +381,10 @@ test('a bug of the machine is logged with its stack', async () => {
 })
 
 test('a node can serve the parts of a combined machine, each with its own state and settings', async (context) => {
-  configure(context, { http: patientLimits, left: { most: 1 } })
+  await configure(context, { http: patientLimits, left: { most: 1 } })
   const part = defineService({ machine: counter, setup: counterService.definition.setup })
   const pair = combineServices({ name: 'pair', version: 1, parts: { left: part, right: part } })
-  const group = await DevGroup.open(pair, { map: context.map, log: null })
+  const group = await DevGroup.open(pair, { ...withMaps(context), log: null })
   while (group.node(2).replica.state.left.settings.most !== 1) await sleep(5)
   const added = (['left', 'right'] as const).map((name) =>
     group

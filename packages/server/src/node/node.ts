@@ -1,6 +1,6 @@
 // One node of a service in this process: its replica, its configuration, and its HTTP application.
 
-import { liveConfig, MemoryMap, nodeList, quorum } from '@quorate/cmap-config'
+import { liveConfig, MemoryMap, nodeList, quorum, type WritableMap } from '@quorate/cmap-config'
 import {
   type Machine,
   openReplica,
@@ -23,7 +23,7 @@ import { countEvents, measure, measureSyncs } from '../admin/monitoring/metrics.
 import { mountAdmin } from '../admin/service.ts'
 import { findDifferentSettings } from '../admin/settings/differences.ts'
 import { readValue } from '../admin/settings/fields.ts'
-import { LocalMap, type NodeMap } from '../admin/settings/local-map.ts'
+import { LocalMap } from '../admin/settings/local-map.ts'
 import { Settings } from '../admin/settings/settings.ts'
 import { GroupStatus } from '../admin/status/group-status.ts'
 import { watchMemory } from '../admin/status/memory.ts'
@@ -70,10 +70,10 @@ export interface NodeOptions extends AccessOptions {
   /** Limits of the entries and past states that the page shows. Default: `defaultHistoryLimits`. */
   readonly history?: ReplicaOptions['history']
   /**
-   * Configuration of this node: Corosync's map, or a file. It stays open when the node closes. Default: an empty map in
+   * Configuration of this node, usually Corosync's map. It stays open when the node closes. Default: an empty map in
    * memory.
    */
-  readonly map?: NodeMap
+  readonly map?: WritableMap
   /** Prefix of the service's keys in the map. Default: `quorate.GROUP.` */
   readonly prefix?: string
   /** First values of the settings `http.*`. Ignored if there is a `map`, which then sets them. */

@@ -1,13 +1,10 @@
-// The autopilot with nodes in this process. Each node has a corosync.conf of its own.
+// The autopilot with nodes in this process. Each node has its own map.
 
-import { writeFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { FileMap } from '@quorate/cmap-config'
 import { MemoryDisk, MemoryNetwork } from '@quorate/core'
 import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
-import { temporaryFolder } from '../../../../../scripts/temporary-folder.ts'
+import { createNodeMaps, reloadMap } from '../../../../../test/support/node-maps.ts'
 import { counter } from '../../counter.test-support.ts'
 import { type OpenNode, openNode } from '../../node/node.ts'
 import { defineService } from '../../service/define-service.ts'
@@ -18,11 +15,10 @@ type Node = OpenNode<typeof counter>
 
 class Group {
   readonly network = new MemoryNetwork({ nodes: [1, 2, 3, 4] })
-  readonly #folder = temporaryFolder('autopilot')
   readonly #settings: object
   readonly #lists = new Map<number, readonly number[]>()
   readonly #nodes = new Map<number, Node>()
-  readonly #maps: FileMap[] = []
+  readonly #mapOf = createNodeMaps()
 
   private constructor(settings: object) {
     this.#settings = settings
@@ -30,7 +26,7 @@ class Group {
 
   static async open(nodeids: readonly number[], settings: object = {}): Promise<Group> {
     const group = new Group(settings)
-    group.list(nodeids, nodeids)
+    await group.list(nodeids, nodeids)
     await Promise.all(nodeids.map((nodeid) => group.start(nodeid)))
     await group.node(1).replica.ready()
     return group
@@ -41,18 +37,17 @@ class Group {
   }
 
   /** Gives these hosts a node list. */
-  list(hosts: readonly number[], listed: readonly number[]): void {
+  async list(hosts: readonly number[], listed: readonly number[]): Promise<void> {
     const nodelist = { node: listed.map((nodeid) => ({ nodeid, name: `host${nodeid}` })) }
     const quorate = { voters: this.#settings, http: { deadlineMs: 60_000 } }
     for (const host of hosts) {
       this.#lists.set(host, listed)
-      writeFileSync(join(this.#folder, `${host}.json`), JSON.stringify({ nodelist, quorate }))
+      await reloadMap(this.#mapOf(host), { nodelist, quorate })
     }
   }
 
   async start(nodeid: number, { hasDisk = true } = {}): Promise<void> {
-    const map = await FileMap.open({ path: join(this.#folder, `${nodeid}.json`), lookIntervalMs: 20 })
-    this.#maps.push(map)
+    const map = this.#mapOf(nodeid)
     const transport = {
       ...this.network.node(nodeid),
       configuredNodes: async () => this.#lists.get(nodeid) ?? [],
@@ -84,7 +79,7 @@ class Group {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all([...this.#nodes.values(), ...this.#maps].map((each) => each.close()))
+    await Promise.all([...this.#nodes.values()].map((each) => each.close()))
   }
 }
 
@@ -94,7 +89,7 @@ async function until(holds: () => boolean): Promise<void> {
 
 test('running nodes show a new entry of the list, and add its node once all present voters list it', async () => {
   await using group = await Group.open([1, 2, 3])
-  group.list([1, 2, 4], [1, 2, 3, 4])
+  await group.list([1, 2, 4], [1, 2, 3, 4])
   const { service } = group.node(1)
   await until(() => service.status.nodes.length === 4)
   const { name, role, state } = service.status.nodes[3] ?? {}
@@ -103,13 +98,13 @@ test('running nodes show a new entry of the list, and add its node once all pres
   await group.assertStay('1,2,3', 4)
   await until(() => service.status.standing.code === 'node-lists')
   match(service.status.standing.message, /node 1 lists 1, 2, 3, 4, and node 3 lists 1, 2, 3\./)
-  group.list([3], [1, 2, 3, 4])
+  await group.list([3], [1, 2, 3, 4])
   await group.untilVoters('1,2,3,4')
 })
 
 test('a standby without a disk gets no vote', async () => {
   await using group = await Group.open([1])
-  group.list([1, 2], [1, 2])
+  await group.list([1, 2], [1, 2])
   await group.start(2, { hasDisk: false })
   await group.assertStay('1', 2)
 })
@@ -121,9 +116,9 @@ test('a node that was removed by command stays a standby, until it is added or i
   await changeVoters(group.node(1).service, { add: [2] })
   equal(listRemoved(group.node(1).replica), [3])
   await group.stop(3)
-  group.list([1, 2], [1, 2])
+  await group.list([1, 2], [1, 2])
   await until(() => listRemoved(group.node(1).replica).length === 0)
-  group.list([1, 2, 3], [1, 2, 3])
+  await group.list([1, 2, 3], [1, 2, 3])
   await group.start(3)
   await group.untilVoters('1,2,3')
 })
@@ -133,7 +128,7 @@ test('the drain of a node ends when it has stopped and left the node list', asyn
   const { replica } = group.node(1)
   for (const nodeid of [2, 3]) await replica.drain({ nodeid, wait: false })
   await group.stop(3)
-  group.list([1, 2], [1, 2])
+  await group.list([1, 2], [1, 2])
   await until(() => replica.status.drains.length === 1)
   is(replica.status.drains[0]?.nodeid, 2)
 })
@@ -151,7 +146,7 @@ test('a standby replaces a voter that stays away, which returns as a standby', a
 
 test('both kinds of changes can be turned off', async () => {
   await using group = await Group.open([1, 2, 3], { followNodeList: false, replaceAfterMs: 0 })
-  group.list([1, 2, 4], [1, 2, 4])
+  await group.list([1, 2, 4], [1, 2, 4])
   await group.stop(3)
   await group.start(4)
   await group.assertStay('1,2,3', 4)

@@ -12,12 +12,9 @@ import { createHash } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
 import type { SettingValue } from '@quorate/client'
 import { parseJson } from '@quorate/client/base'
-import type { CmapChanges, CmapValue, ConfigMap, Tracking, WritableMap } from '@quorate/cmap-config'
+import type { CmapChanges, CmapValue, Tracking, WritableMap } from '@quorate/cmap-config'
 import { z } from 'zod'
 import { dropType } from './fields.ts'
-
-/** Corosync's map, a map in memory, or a file. */
-export type NodeMap = Pick<ConfigMap, 'track'> | WritableMap
 
 /** Follows the keys of some settings of the group. */
 export interface KeyFollower {
@@ -63,7 +60,7 @@ const isSame = (one: CmapValue | undefined, other: CmapValue | undefined): boole
   one?.type === other?.type && isDeepStrictEqual(one && dropType(one), other && dropType(other))
 
 export class LocalMap {
-  readonly source: NodeMap
+  readonly source: WritableMap
   /** Prefix of the service's keys. It ends with a dot. */
   readonly prefix: string
   readonly #entries = new Map<string, CmapValue>()
@@ -77,22 +74,18 @@ export class LocalMap {
   /** The write in flight, until the map has reported it. */
   #writing: { readonly key: string; readonly value: CmapValue | undefined } | null = null
 
-  private constructor(source: NodeMap, prefix: string) {
+  private constructor(source: WritableMap, prefix: string) {
     this.source = source
     this.prefix = prefix
     this.#inFileKey = `${prefix}_inFile`
   }
 
   /** @throws {CorosyncError} the map cannot be tracked */
-  static async open(source: NodeMap, prefix: string): Promise<LocalMap> {
+  static async open(source: WritableMap, prefix: string): Promise<LocalMap> {
     const map = new LocalMap(source, prefix)
     map.#tracking = await source.track({ prefix }, (changes) => map.#take(changes))
     for (const { key, ...value } of map.#tracking.entries) map.#entries.set(key, value)
     return map
-  }
-
-  get isWritable(): boolean {
-    return 'set' in this.source
   }
 
   get keys(): Iterable<string> {
@@ -154,7 +147,7 @@ export class LocalMap {
 
   async #writeNow(key: string, value: CmapValue | undefined): Promise<void> {
     const { source } = this
-    if (!('set' in source) || this.#tracking === undefined || isSame(this.#entries.get(key), value)) return
+    if (this.#tracking === undefined || isSame(this.#entries.get(key), value)) return
     this.#writing = { key, value }
     try {
       await (value === undefined ? source.delete(key) : source.set(key, value.type, value.value))
@@ -200,8 +193,7 @@ export class LocalMap {
   /** Remembers the value that a reload has given to a key. Returns whether it is new in the file. */
   #takeReloaded(key: string): boolean {
     const value = this.#entries.get(key)
-    // Nothing overwrites the values of a read-only map, so it reports only real changes.
-    if (!this.isWritable || value === undefined) return true
+    if (value === undefined) return true
     const before = this.#inFile[key]
     this.#inFile[key] = [hash(value)]
     return before !== null && !before?.includes(hash(value))

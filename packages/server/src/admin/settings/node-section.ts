@@ -64,8 +64,6 @@ export class NodeSection implements Section {
 
   async change(name: string, given: SettingValue | undefined): Promise<void> {
     const { map } = this.#host
-    if (!map.isWritable)
-      throw new RequestError(409, 'read-only', `This node reads ${name} from a file. Change it there`)
     const [property = '', entry] = name.slice(this.#prefix.length).split('.')
     if (entry !== undefined && (!entryName.test(entry) || entry === '__proto__' || /^\d+$/.test(entry))) {
       const rule = 'a name of up to 100 letters, digits, and any of _ / : -, which is not a number'

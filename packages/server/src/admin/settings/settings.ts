@@ -201,7 +201,7 @@ export class Settings {
    *
    * @param value `undefined` restores the default
    * @param by name of the identity
-   * @throws {RequestError} `not-found`; `bad-request`: the value is rejected; `read-only`: the node's map is a file
+   * @throws {RequestError} `not-found`; `bad-request`: the value is rejected
    * @throws {QuorateError} the setting belongs to the group, which cannot commit
    */
   async change(name: string, value: SettingValue | undefined, by: string): Promise<Setting> {

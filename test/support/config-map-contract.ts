@@ -1,9 +1,17 @@
+// The guarantees of `ConfigMap`, as test cases. They run in a process next to a daemon.
+
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
+import type {
+  CmapChanges,
+  CmapDifference,
+  CmapEntry,
+  CmapKeys,
+  CmapValue,
+  ConfigMap,
+} from '@quorate/cmap-config'
 import { within } from '@quorate/corosync-ffi'
-import type { CmapValue } from './cmap/values.ts'
-import type { CmapChanges, CmapDifference, CmapEntry, CmapKeys, ConfigMap } from './config-map.ts'
 
 export interface ConfigMapCase {
   readonly name: string
