@@ -23,6 +23,7 @@ test('forms submit commands, and the tables and timers show what these have done
   await using group = await openAllocator()
   const page = await show(context, `${group.url(1)}/#/state`)
   await page.getByText('The table pools is empty').waitFor()
+  is(await page.getByLabel('Parts of the service').getByRole('link', { name: 'admin/' }).count(), 0)
   const submit = async (
     command: string,
     fields: Readonly<Record<string, string | number>>,
