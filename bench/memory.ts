@@ -1,7 +1,7 @@
 // Shows whether the memory of replicas on three real nodes grows under full load.
 // docs/performance.md explains the results.
 
-import { defaultReplicaLimits } from '@quorate/core'
+import { defaultReplicaLimits } from '@quorate/core/internal'
 import { CorosyncCluster } from '@quorate/testkit'
 import type { Bench, BenchContext, Efforts } from '../scripts/bench/bench.ts'
 import { Samples } from './memory/samples.ts'

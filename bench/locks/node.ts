@@ -1,7 +1,8 @@
 // One node of the lock service with a storage, as in `quorate serve`. On command, it also acquires many locks
 // itself, without clients. Argument: the folder of the storage.
 
-import { defaultConfig, lockService } from '@quorate/locks'
+import { lockService } from '@quorate/locks'
+import { defaultConfig } from '@quorate/locks/internal'
 import { inParallel, type Measured, measureCalls } from '../support/callers.ts'
 import { servicePort } from '../support/clients/quorate.ts'
 import { serveCommands } from '../support/line-program.ts'

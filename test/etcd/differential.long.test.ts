@@ -3,7 +3,7 @@
 // QUORATE_ETCD_REQUESTS sets their number. After a change of the requests, QUORATE_ETCD_RECORD=1 records the answers for
 // `npm test` again.
 
-import { readEtcdProtocol } from '@quorate/store'
+import { readEtcdProtocol } from '@quorate/store/internal'
 import protobuf, { type ReflectionObject } from 'protobufjs'
 import { suite } from 'uvu'
 import { equal, match, ok } from 'uvu/assert'

@@ -1,6 +1,6 @@
 // A small part of the differential test, against recorded responses. differential.long.test.ts says how to record them.
 
-import { readEtcdProtocol } from '@quorate/store'
+import { readEtcdProtocol } from '@quorate/store/internal'
 import { test } from 'uvu'
 import { ok } from 'uvu/assert'
 import { countDifferences, playOurs } from './differences.ts'

@@ -1,6 +1,6 @@
 // Random requests for the differential test, in the JSON form of etcd's gateway.
 
-import type { Random } from '@quorate/testkit'
+import type { Random } from '@quorate/testkit/simulation'
 
 // biome-ignore lint/suspicious/noExplicitAny: messages have many shapes.
 export type Message = Record<string, any>

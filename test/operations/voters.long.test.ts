@@ -9,11 +9,11 @@ import {
   CorosyncCluster,
   checkLinearizable,
   type Operation,
-  Random,
   type RegisterInput,
   type RegisterOutput,
   registerModel,
 } from '@quorate/testkit'
+import { Random } from '@quorate/testkit/simulation'
 import { equal, is, ok } from 'uvu/assert'
 import { temporaryFolder } from '../../scripts/temporary-folder.ts'
 import { clusterTest, longTokenMs } from '../support/cluster-test.ts'

@@ -4,8 +4,9 @@
 // received.
 
 import { fileURLToPath } from 'node:url'
-import { CorosyncCluster, instantMs } from '@quorate/testkit'
+import { CorosyncCluster } from '@quorate/testkit'
 import type { Outcome, ReplicaProcess } from '@quorate/testkit/nemesis'
+import { instantMs } from '@quorate/testkit/nemesis'
 import { equal, is, ok } from 'uvu/assert'
 import type { SeededFault } from '../../packages/core/seeded-faults/catalogue.ts'
 import { faultVariable } from '../../packages/core/seeded-faults/faulty-copy.ts'

@@ -3,7 +3,7 @@
 
 import type { JobSpec } from '@quorate/client'
 import { openReplica, type Replica } from '@quorate/core'
-import { type AttemptInput, label } from '@quorate/jobs'
+import { type AttemptInput, label } from '@quorate/jobs/internal'
 import { VirtualCluster, type VirtualPorts } from '@quorate/testkit'
 import { type Services, service } from 'quorate'
 import { test } from 'uvu'

@@ -2,3 +2,4 @@
 
 export { Output } from './jobs/output.ts'
 export { defaultGraceMs, renewalPart, shortSessionWarning } from './locks/session-ttl.ts'
+export { describeSource } from './settings.ts'

@@ -50,8 +50,7 @@ export {
   type LiveConfigOptions,
   liveConfig,
 } from './live-config/live-config.ts'
-export { ConfigError, type ConfigProblem, describeProblems, spellChecker } from './live-config/problems.ts'
-export { otherReadings } from './live-config/schema.ts'
+export { ConfigError, type ConfigProblem } from './live-config/problems.ts'
 export { MemoryMap } from './memory-map.ts'
 export {
   type ConfiguredNode,

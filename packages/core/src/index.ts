@@ -10,7 +10,7 @@ export {
 } from './errors.ts'
 export { MemoryNetwork, type MemoryNetworkOptions } from './in-process/memory-network.ts'
 export { MemoryDisk } from './in-process/memory-storage.ts'
-export { type Caller, isUserName, userShare } from './machine/caller.ts'
+export { type Caller } from './machine/caller.ts'
 export {
   type Combination,
   type CombinedMachine,
@@ -27,13 +27,12 @@ export type {
   Started,
   When,
 } from './machine/context.ts'
-export { isCron, type MissedRuns, nextCronTimes } from './machine/cron/cron.ts'
+export { isCron, type MissedRuns } from './machine/cron/cron.ts'
 export { declareEvents, type EventDeclaration } from './machine/declare-events.ts'
 export {
   type Commands,
   type DefinedMachine,
   type DraftState,
-  defaultMachineLimits,
   defineMachine,
   type EffectsOf,
   type EventOf,
@@ -57,7 +56,7 @@ export type {
   RecordOutcome,
 } from './machine/history.ts'
 export type { Idempotency } from './machine/idempotency.ts'
-export { parseInput, type Schema } from './machine/input-schemas.ts'
+export { type Schema } from './machine/input-schemas.ts'
 export type { DrainEnd } from './machine/nodes.ts'
 export type { PendingCall, PendingEffect, PendingTimer } from './machine/pending-work.ts'
 export { isRejection, type RejectionCodeOf, type ReservedRejectionCode } from './machine/rejections.ts'
@@ -75,14 +74,8 @@ export {
 export type { IndexKey } from './machine/tables/table-indexes.ts'
 export type { Index } from './model/entry.ts'
 export type { QuorumPolicy, VoterSet } from './model/group.ts'
-export { describeRing, type Incarnation, type Process, type Role } from './model/identity.ts'
-export {
-  defaultReplicaLimits,
-  defaultReplicaTimeouts,
-  type ReplicaBounds,
-  type ReplicaLimits,
-  type ReplicaTimeouts,
-} from './model/limits-and-timeouts.ts'
+export { type Incarnation, type Process, type Role } from './model/identity.ts'
+export { type ReplicaBounds, type ReplicaLimits, type ReplicaTimeouts } from './model/limits-and-timeouts.ts'
 export type { Versions } from './model/versions.ts'
 export type { Clock } from './ports/clock.ts'
 export type { Storage } from './ports/storage.ts'

@@ -3,5 +3,3 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
 export { type Expiry, type HeldLease, Lease, type LeaseOptions, RenewableLease } from './lease.ts'
-export { allowManyListeners } from './listeners.ts'
-export { TransientMap } from './transient-map.ts'

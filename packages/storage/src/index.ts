@@ -1,9 +1,7 @@
-export { openBackup } from './backup/read-backup.ts'
 export { restore } from './backup/restore.ts'
 export {
   type BackupSummary,
   backUp,
-  checkBlocks,
   encodeBackup,
   type LongWork,
   writeBackup,

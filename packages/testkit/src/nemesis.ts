@@ -4,6 +4,7 @@
 export { violationInOrder } from './checker/known-order.ts'
 export { type Wait, waitFor } from './cluster/wait.ts'
 export { type Fault, KillBudget, killsReplica } from './nemesis/faults.ts'
+export { instantMs } from './nemesis/journal.ts'
 export type {
   ClientInput,
   Outcome,

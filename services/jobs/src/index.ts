@@ -1,26 +1,6 @@
 // Public exports, for applications that run the service. Its client is in `@quorate/client`.
 
-export type { StartedAttempt } from './machine/attempts.ts'
-export type { PauseInput, PutInput, RemoveInput, RunInput } from './machine/jobs.ts'
-export { type JobsReplica, jobs, type ReportInput, type StopInput } from './machine/machine.ts'
-export { label } from './machine/nodes.ts'
-export { outputOf } from './machine/output.ts'
-export type { RejectionCode } from './machine/rejections.ts'
-export type {
-  AttemptInput,
-  AttemptResult,
-  Job,
-  JobNode,
-  JobsState,
-  LockTurn,
-  Run,
-} from './machine/state.ts'
-export type {
-  Application,
-  Applications,
-  HandlerOutcome,
-} from './runner/applications.ts'
-export { type JobKind, jobKinds } from './runner/permissions.ts'
-export { type RunnerOptions, runJobs } from './runner/runner.ts'
-export type { JobsNode } from './server/define.ts'
+export { jobs } from './machine/machine.ts'
+export { type JobKind } from './runner/permissions.ts'
+export { type RunnerOptions } from './runner/runner.ts'
 export { jobService } from './server/service.ts'

@@ -2,7 +2,9 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type AdminClient, connect, ServiceError } from '@quorate/client'
-import { instantMs, type Journal, type Nemesis, Random } from '@quorate/testkit'
+import type { Journal, Nemesis } from '@quorate/testkit'
+import { instantMs } from '@quorate/testkit/nemesis'
+import { Random } from '@quorate/testkit/simulation'
 import type { ServiceProcess } from '../../support/service-process.ts'
 import { root } from '../store/clients.ts'
 import type { Recorded } from '../store/verdict.ts'

@@ -3,7 +3,8 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Lock, LockClient, ServiceError, type Session } from '@quorate/client'
-import { instantMs, Random } from '@quorate/testkit'
+import { instantMs } from '@quorate/testkit/nemesis'
+import { Random } from '@quorate/testkit/simulation'
 import type { ClientMessage, ClientSettings, Order } from './messages.ts'
 
 const sessionsAtOnce = 3

@@ -1,8 +1,14 @@
 // Clients on every node. Each sends an operation to the replica there, waits for the answer, pauses, and continues.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import { instantMs, Random } from '@quorate/testkit'
-import { type ClientInput, mixSeeds, type RegisterKey, type ReplicaProcess } from '@quorate/testkit/nemesis'
+import {
+  type ClientInput,
+  instantMs,
+  mixSeeds,
+  type RegisterKey,
+  type ReplicaProcess,
+} from '@quorate/testkit/nemesis'
+import { Random } from '@quorate/testkit/simulation'
 import type { History } from './history.ts'
 
 export interface ClientsOptions {

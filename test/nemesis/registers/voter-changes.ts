@@ -1,8 +1,9 @@
 // An operator who orders random changes of the voters at random nodes, while the faults go on.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type Journal, Random } from '@quorate/testkit'
+import type { Journal } from '@quorate/testkit'
 import type { ReplicaSlot } from '@quorate/testkit/nemesis'
+import { Random } from '@quorate/testkit/simulation'
 
 const pauseMsMax = 1500
 const deadlineMs = 3000

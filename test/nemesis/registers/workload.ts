@@ -3,9 +3,10 @@
 
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { type ClusterNode, type Findings, instantMs, Nemesis, type Workload } from '@quorate/testkit'
+import { type ClusterNode, type Findings, Nemesis, type Workload } from '@quorate/testkit'
 import {
   type Fault,
+  instantMs,
   KillBudget,
   killsReplica,
   overallTimeoutMs,

@@ -1,7 +1,7 @@
 // Sends the model's requests to one node, through etcd's gRPC interface and a client that is not ours.
 
 import { Client, type ClientDuplexStream, credentials } from '@grpc/grpc-js'
-import { readEtcdProtocol } from '@quorate/store'
+import { readEtcdProtocol } from '@quorate/store/internal'
 import type { Event, KeyValue, SentRequest, StoreResponse } from './model.ts'
 
 // biome-ignore lint/suspicious/noExplicitAny: messages have many shapes.

@@ -1,6 +1,6 @@
 // The methods of etcd's interfaces as targets of the overload test, through gRPC and through the gateway.
 
-import { readEtcdProtocol } from '@quorate/store'
+import { readEtcdProtocol } from '@quorate/store/internal'
 import protobuf, { type Type } from 'protobufjs'
 import { findPath } from '../../etcd/interfaces.ts'
 

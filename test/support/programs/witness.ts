@@ -4,8 +4,7 @@
 import type { Transport, View } from '@quorate/core'
 import type { Delivery, TransportEvent } from '@quorate/core/ports'
 import { cpgTransport } from '@quorate/cpg-transport'
-import { instantMs } from '@quorate/testkit'
-import { report, serveReplica } from '@quorate/testkit/nemesis'
+import { instantMs, report, serveReplica } from '@quorate/testkit/nemesis'
 import { importFaultyOpenReplica } from '../../../packages/core/seeded-faults/faulty-copy.ts'
 
 const mark = /w\/(\d+);/g

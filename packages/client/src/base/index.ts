@@ -1,6 +1,6 @@
 // Public exports of `@quorate/client/base`: the parts from which all clients are built, and what servers share with them.
 
-export { TransientMap } from '@quorate/lease'
+export { TransientMap } from '@quorate/lease/internal'
 export { describeApplication } from '#transport'
 export { connectAdmin, connectThrough } from '../connect.ts'
 export { batchLimits, type CallResponse } from './batches.ts'

@@ -1,6 +1,6 @@
 // Talks to one node of the service over HTTP. An attempt ends with a response, or with `NoResponse`.
 
-import { allowManyListeners } from '@quorate/lease'
+import { allowManyListeners } from '@quorate/lease/internal'
 import { openTransport } from '#transport'
 import { Batches } from './batches.ts'
 import { checkDuration, encodeJson } from './encode.ts'

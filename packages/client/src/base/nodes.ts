@@ -2,7 +2,7 @@
 // that a node has not responded to is sent again to another node. So each request must be harmless when it is applied
 // twice, or be sent with `askOnce`.
 
-import { allowManyListeners } from '@quorate/lease'
+import { allowManyListeners } from '@quorate/lease/internal'
 import { SendAlone } from './batches.ts'
 import { checkDuration } from './encode.ts'
 import { describe, errorOf, failureOf, isFromService, ServiceError } from './errors.ts'

@@ -3,7 +3,8 @@
 // lock was released. Therefore the session increases its generation after each missing response. The service then
 // rejects late commands with a lower generation.
 
-import { allowManyListeners, type RenewableLease } from '@quorate/lease'
+import type { RenewableLease } from '@quorate/lease'
+import { allowManyListeners } from '@quorate/lease/internal'
 import { type InputOf, type ResultOf, type ServiceCalls, ServiceRejection } from '../base/calls.ts'
 import { pause, type Request, type RetryOptions } from '../base/nodes.ts'
 import type { LocksOperations, RequestStatus } from '../types.ts'

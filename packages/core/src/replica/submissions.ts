@@ -2,7 +2,7 @@
 // admit it. The engine then knows it by its `request`. Once it is sent, it has a `number` in this replica's session
 // (docs/protocol.md, section 10).
 
-import { TransientMap } from '@quorate/lease'
+import { TransientMap } from '@quorate/lease/internal'
 import { type Outcome, QuorateError } from '../errors.ts'
 import { withCaller } from '../machine/caller.ts'
 import { digestCommand, encodeCommand, encodeVariants } from '../machine/commands.ts'

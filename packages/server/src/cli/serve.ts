@@ -13,10 +13,9 @@ import { openOperatorSocket } from '../adapters/http/operator-socket.ts'
 import { Tls } from '../adapters/tls/files.ts'
 import { drainBeforeStop } from '../admin/members/drains.ts'
 import { watchDisk } from '../admin/status/disk.ts'
-import { type NodeOptions, openNode, openNode } from '../node/node.ts'
+import { type NodeOptions, openNode } from '../node/node.ts'
 import { limitGarbage } from '../overload/garbage.ts'
 import type { Service } from '../service/define-service.ts'
-import { type Service } from '../service/define-service.ts'
 import { duration } from './command-line/duration.ts'
 import {
   CliError,

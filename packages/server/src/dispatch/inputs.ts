@@ -1,7 +1,8 @@
 // The inputs of operations: how a request's JSON becomes a value.
 
 import { type Codec, fromPlainForm, plainJson } from '@quorate/client/base'
-import { parseInput as parseWithSchema, QuorateError, type Schema } from '@quorate/core'
+import { QuorateError, type Schema } from '@quorate/core'
+import { parseInput as parseWithSchema } from '@quorate/core/internal'
 import { RequestError, ServiceBug } from '../errors.ts'
 import type { CallRequest } from './dispatcher.ts'
 

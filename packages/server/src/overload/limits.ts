@@ -1,7 +1,7 @@
 // Limits of one node's HTTP interface. Those in `httpLimits` can change while the node runs.
 
 import type { Identity } from '@quorate/client'
-import { isUserName } from '@quorate/core'
+import { isUserName } from '@quorate/core/internal'
 import { z } from 'zod'
 import { RequestError } from '../errors.ts'
 

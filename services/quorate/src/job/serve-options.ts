@@ -1,7 +1,8 @@
 // Options of `quorate serve` that say which jobs its node runs. They are not part of the replicated state, because
 // every user whom Corosync admits can change that state.
 
-import { type JobKind, jobKinds, type RunnerOptions } from '@quorate/jobs'
+import type { JobKind, RunnerOptions } from '@quorate/jobs'
+import { jobKinds } from '@quorate/jobs/internal'
 import { jobSpec } from '@quorate/jobs/spec'
 import { type Command, InvalidArgumentError, wholeNumber } from '@quorate/server/command-line'
 

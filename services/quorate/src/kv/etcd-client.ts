@@ -9,7 +9,7 @@ import { reasonOf } from '@quorate/client/base'
 import { createClientContext } from '@quorate/client/system-trust'
 import { CliError, UsageError } from '@quorate/server/command-line'
 import { rpcCodes } from '@quorate/server/internal'
-import { readEtcdProtocol } from '@quorate/store'
+import { readEtcdProtocol } from '@quorate/store/internal'
 import type { EtcdOptions } from './etcd-options.ts'
 
 /** The responses by method. Default values are left out, and numbers are strings. */

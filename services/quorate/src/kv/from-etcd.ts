@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type ImportedKey, type ImportedLease, ServiceError, type StoreClient } from '@quorate/client'
 import { CliError, UsageError } from '@quorate/server/command-line'
-import { encodeKey, keyBytes, showName, showValue, withPrefix } from '@quorate/store'
+import { encodeKey, keyBytes, showName, showValue, withPrefix } from '@quorate/store/internal'
 import type { Io } from '../io.ts'
 import { EtcdClient, type EtcdKey } from './etcd-client.ts'
 import type { EtcdOptions } from './etcd-options.ts'

@@ -3,7 +3,7 @@
 import { isUtf8 } from 'node:buffer'
 import type { KeyContent } from '@quorate/client'
 import { CliError } from '@quorate/server/command-line'
-import { keyContent } from '@quorate/store'
+import { keyContent } from '@quorate/store/internal'
 
 /** Checks the whole file before anything is changed. */
 export function parseLines(data: Uint8Array, source: string): KeyContent[] {

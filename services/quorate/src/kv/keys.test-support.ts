@@ -1,6 +1,6 @@
 // Changes the store without a request.
 
-import type { StoreReplica } from '@quorate/store'
+import type { StoreReplica } from '@quorate/store/internal'
 
 /** @param key in ASCII */
 export const putKey = (

@@ -7,7 +7,6 @@ import { DevGroup } from '@quorate/server'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
 import { asJson } from '../../../../test/support/store-visitor.ts'
-import { store } from '../machine/machine.ts'
 import { keyContent } from './schemas.ts'
 import { storeService } from './service.ts'
 import { type Context, openNodes, patient } from './three-nodes.test-support.ts'
@@ -299,7 +298,11 @@ test('a reader can only read keys, a client can also change them, and the log na
     ['DELETE', 403, 200],
   ] as const)
     equal([await statusOf(method, 'reader'), await statusOf(method, 'client')], [reader, client], method)
-const logged = [...group.node(1).replica.history.entries()].reverse().flatMap(({ records }) => records).filter(({ kind, name }) => kind === 'command' && !name.startsWith('$')).map(({ name, input }) => [name, (input as { caller: { name: string } }).caller.name])
+  const logged = [...group.node(1).replica.history.entries()]
+    .reverse()
+    .flatMap(({ records }) => records)
+    .filter(({ kind, name }) => kind === 'command' && !name.startsWith('$'))
+    .map(({ name, input }) => [name, (input as { caller: { name: string } }).caller.name])
   equal(logged, [
     ['put', 'the-client'],
     ['delete', 'the-client'],
@@ -323,4 +326,3 @@ test('a request changes nothing if its client disconnects before sending all of 
 })
 
 test.run()
-

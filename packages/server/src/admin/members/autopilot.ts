@@ -4,7 +4,7 @@
 import type { NodeReport } from '@quorate/client'
 import { QuorateError, type Replica } from '@quorate/core'
 import type { Log } from '../../overload/log-limits.ts'
-import { type Change, planChange, type Situation, type VoterSettings } from './plan.ts'
+import { planChange, type Situation, type VoterChange, type VoterSettings } from './plan.ts'
 import { listRemoved, updateRemoved } from './removed.ts'
 
 export interface AutopilotOptions {
@@ -103,7 +103,7 @@ export class Autopilot {
     }
   }
 
-  async #act({ voters, listed }: Situation, change: Change | null, signal: AbortSignal): Promise<void> {
+  async #act({ voters, listed }: Situation, change: VoterChange | null, signal: AbortSignal): Promise<void> {
     const { replica } = this.#options
     // pcs and pvecm give the id of a deleted node to the next new one.
     const keepListed = (removed: readonly number[]): number[] =>

@@ -37,7 +37,7 @@ export interface Situation {
   readonly standbys: readonly number[]
 }
 
-export interface Change {
+export interface VoterChange {
   readonly add: readonly number[]
   readonly remove: readonly number[]
   /** The end of a sentence that starts with "because". */
@@ -48,11 +48,11 @@ export interface Change {
  * Returns the next change, or `null` if there is nothing to do. A change adds and removes at most one node each. It
  * never lowers the number of failures that the group survives, unless it removes a node that is no longer listed.
  */
-export function planChange(situation: Situation, { followNodeList, max }: VoterSettings): Change | null {
+export function planChange(situation: Situation, { followNodeList, max }: VoterSettings): VoterChange | null {
   const { voters, listed, working, gone, standbys } = situation
   const standby = standbys.slice(0, 1)
   /** Returns how many further voters may fail after a change; negative without a majority. */
-  const tolerance = ({ add, remove }: Omit<Change, 'reason'>): number =>
+  const tolerance = ({ add, remove }: Omit<VoterChange, 'reason'>): number =>
     [...working, ...add].filter((nodeid) => !remove.includes(nodeid)).length -
     (Math.floor((voters.length + add.length - remove.length) / 2) + 1)
 

@@ -2,7 +2,8 @@
 
 import { inspect } from 'node:util'
 import type { Setting, SettingValue } from '@quorate/client'
-import { type CmapValue, otherReadings } from '@quorate/cmap-config'
+import type { CmapValue } from '@quorate/cmap-config'
+import { otherReadings } from '@quorate/cmap-config/internal'
 import { z } from 'zod'
 import { parseUnit } from './units.ts'
 

@@ -3,7 +3,8 @@
 
 import type { Setting, SettingValue } from '@quorate/client'
 import { pause } from '@quorate/client/base'
-import { type ConfigProblem, CorosyncError, spellChecker } from '@quorate/cmap-config'
+import { type ConfigProblem, CorosyncError } from '@quorate/cmap-config'
+import { spellChecker } from '@quorate/cmap-config/internal'
 import { QuorateError, Rejection } from '@quorate/core'
 import type { z } from 'zod'
 import { writeAudit } from '../../dispatch/audit.ts'

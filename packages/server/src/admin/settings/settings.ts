@@ -2,13 +2,8 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import type { Setting, SettingValue } from '@quorate/client'
-import {
-  type ConfigProblem,
-  describeProblems,
-  type LiveConfig,
-  liveConfig,
-  tuneReplica,
-} from '@quorate/cmap-config'
+import { type ConfigProblem, type LiveConfig, liveConfig, tuneReplica } from '@quorate/cmap-config'
+import { describeProblems } from '@quorate/cmap-config/internal'
 import { QuorateError } from '@quorate/core'
 import leven from 'leven'
 import type { z } from 'zod'

@@ -1,7 +1,8 @@
 // Shows the size of the replicated state, and warns before it reaches its limit (docs/core/memory.md).
 
 import { formatBytes } from '@quorate/client/base'
-import { type StateMemory, userShare } from '@quorate/core'
+import type { StateMemory } from '@quorate/core'
+import { userShare } from '@quorate/core/internal'
 import { addGauges } from '../../service/metrics.ts'
 import type { FoundProblem } from '../../service/reports.ts'
 import type { ServiceNode } from '../../service/service-node.ts'

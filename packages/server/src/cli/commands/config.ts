@@ -1,7 +1,8 @@
 // The command `config`, for `quorate` and for the CLI of every other service.
 
-import { describeSource, type Setting } from '@quorate/client'
+import type { Setting } from '@quorate/client'
 import { connectAdmin, type Nodes } from '@quorate/client/base'
+import { describeSource } from '@quorate/client/shared'
 import { CliError, type Command, plain, table, UsageError } from '../command-line/index.ts'
 import type { Shell } from './tokens.ts'
 

@@ -2,12 +2,8 @@
 // caller does not choose. So a range of seeds covers small and large groups, with and without disks, and with limits so
 // low that runs reach them.
 
-import {
-  defaultReplicaLimits,
-  defaultReplicaTimeouts,
-  type ReplicaBounds,
-  type VoterSet,
-} from '@quorate/core'
+import type { ReplicaBounds, VoterSet } from '@quorate/core'
+import { defaultReplicaLimits, defaultReplicaTimeouts } from '@quorate/core/internal'
 import { mixSeeds, Random } from '../world/random.ts'
 
 export interface Setting extends ReplicaBounds {

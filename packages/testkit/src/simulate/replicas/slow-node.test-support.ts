@@ -1,7 +1,8 @@
 // A simulated group with the default timeouts, in which one node is slow and nothing else fails. A client writes at a
 // healthy node, and the run measures for how long that node cannot commit. All invariants are checked meanwhile.
 
-import { defaultReplicaLimits, defaultReplicaTimeouts, type ReplicaLimits } from '@quorate/core'
+import type { ReplicaLimits } from '@quorate/core'
+import { defaultReplicaLimits, defaultReplicaTimeouts } from '@quorate/core/internal'
 import { defineMachine, type Loop, type State } from '@quorate/core/simulation'
 import { denseFaults } from '../world/faults.ts'
 import type { SlowPart } from '../world/node.ts'

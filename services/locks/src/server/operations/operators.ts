@@ -1,9 +1,10 @@
 // Operations for operators. Each change leaves an audit record.
 
-import { pageFields, pageOf } from '@quorate/server'
+import { pageFields, pageOf, query } from '@quorate/server'
 import { strict } from '@quorate/server/internal'
 import { z } from 'zod'
 import { lockName } from '../../machine/names.ts'
+import type { LockNode } from '../define.ts'
 import { define } from '../define.ts'
 import { session } from '../schemas.ts'
 
@@ -46,12 +47,10 @@ export const operatorCommands = {
 }
 
 export const operatorQueries = {
-  isPaused: define.query({
+  isPaused: query(z.void(), ({ paused }: LockNode['state']) => paused, {
     summary: 'Returns whether an operator has paused all grants',
     role: 'operator',
-    input: z.void(),
     result: z.boolean(),
-    run: (_, call) => call.read(({ paused }) => paused),
   }),
 
   audit: define.query({

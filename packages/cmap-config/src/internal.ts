@@ -1,0 +1,4 @@
+// Exports of `@quorate/cmap-config/internal`: what only our own packages need. Any release may change them.
+
+export { describeProblems, spellChecker } from './live-config/problems.ts'
+export { otherReadings } from './live-config/schema.ts'

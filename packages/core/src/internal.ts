@@ -1,0 +1,8 @@
+// Exports of `@quorate/core/internal`: what only our own packages need. Any release may change them.
+
+export { isUserName, userShare } from './machine/caller.ts'
+export { nextCronTimes } from './machine/cron/cron.ts'
+export { defaultMachineLimits } from './machine/define-machine.ts'
+export { parseInput } from './machine/input-schemas.ts'
+export { describeRing } from './model/identity.ts'
+export { defaultReplicaLimits, defaultReplicaTimeouts } from './model/limits-and-timeouts.ts'

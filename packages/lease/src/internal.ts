@@ -1,0 +1,4 @@
+// Exports of `@quorate/lease/internal`: what only our own packages need. Any release may change them.
+
+export { allowManyListeners } from './listeners.ts'
+export { TransientMap } from './transient-map.ts'
