@@ -12,7 +12,7 @@ const sources = [
   'services/store',
   'services/quorate',
 ].flatMap((name) => {
-  const folder = new URL(`../../../${name}/src/`, import.meta.url)
+  const folder = new URL(`../../../../${name}/src/`, import.meta.url)
   return readdirSync(folder, { recursive: true, encoding: 'utf8' })
     .filter((path) => path.endsWith('.ts') && !path.includes('test'))
     .map((path) => readFileSync(new URL(path, folder), 'utf8').replace(/^ *\*.*/gm, ''))
