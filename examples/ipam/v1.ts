@@ -118,7 +118,7 @@ export const machine = defineMachine({
 })
 
 /** Tells a pool's webhook that a lease has expired. If this throws, the group tries again, if possible on another node. */
-export async function notify(
+async function notify(
   { webhook, expired }: { webhook: string; expired: Lease },
   { signal }: { signal: AbortSignal },
 ) {

@@ -77,7 +77,9 @@ export async function generateClientTypes(url: string): Promise<string> {
 
 function formatService([namespace, kinds]: [string, Record<string, string[]>]): string {
   const name = `${namespace.replace(/^./, (first) => first.toUpperCase())}Operations`
-  const parts = Object.entries(kinds).map(([kind, calls]) => `readonly ${kind}: {\n${calls.join('\n')}\n}`)
+  const parts = Object.entries(kinds).map(
+    ([kind, calls]) => `readonly ${kind}: ${calls.length > 0 ? `{\n${calls.join('\n')}\n}` : 'object'}`,
+  )
   const comment = formatComment(`The operations of the service with the namespace \`${namespace}\``, 0)
   return `${comment}export interface ${name} {\n${parts.join('\n')}\n}`
 }

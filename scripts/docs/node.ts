@@ -1,7 +1,7 @@
 // The references of the settings and the metrics, as a running node of `quorate serve` reports them.
 
-import { connect } from '@quorate/client'
 import type { Setting } from '@quorate/client'
+import { connect } from '@quorate/client'
 import { formatTable } from './markdown.ts'
 
 const scopes = {
@@ -11,7 +11,7 @@ const scopes = {
 
 export async function describeSettings(url: string): Promise<string> {
   await using client = connect(url)
-const settings = await client.admin.query.settings({}, { stale: true })
+  const settings = await client.admin.query.settings({}, { stale: true })
   const sections = [false, true].flatMap((isAdvanced) =>
     Object.entries(scopes).flatMap(([scope, heading]) => [
       `## ${isAdvanced ? 'Advanced settings' : 'Settings'} ${heading}`,

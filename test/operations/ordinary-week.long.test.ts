@@ -144,9 +144,7 @@ test('a dead host ends no work on the others, before and after a reload to a lon
   }
 
   const sessions = async () =>
-    (await get<Page<SessionInfo>>(2, '/queries/locks/sessions')).items.filter(
-      ({ requests }) => requests > 0,
-    )
+    (await get<Page<SessionInfo>>(2, '/queries/locks/sessions')).items.filter(({ requests }) => requests > 0)
   const loseHost = async (): Promise<void> => {
     await cluster.partition([[2, 3]])
     // A command that begins now, as from cron, waits for the group.

@@ -1,7 +1,6 @@
 // The typed client of any service that `defineService` has made. Its types come from the service's definition, and
 // nothing is generated.
 
-import type { AdminOperations } from './types.ts'
 import type { CommandOptions, Operations, ServiceCallsOptions } from './base/calls.ts'
 import {
   type Page,
@@ -13,6 +12,7 @@ import {
   type WatchOptions,
 } from './base/calls.ts'
 import { Nodes, type NodesOptions } from './base/nodes.ts'
+import type { AdminOperations } from './types.ts'
 
 /** A result of `defineService`. Only the compiler has its property `types`. */
 export interface TypedService<Types extends ServiceTypes = ServiceTypes> {

@@ -559,7 +559,7 @@ export interface ClusterOperations {
       readonly removed: readonly number[]
     }
   }
-  readonly watches: {}
+  readonly watches: object
 }
 
 /** An attempt of a run that has started on a node. */

@@ -10,7 +10,7 @@ export {
 } from './errors.ts'
 export { MemoryNetwork, type MemoryNetworkOptions } from './in-process/memory-network.ts'
 export { MemoryDisk } from './in-process/memory-storage.ts'
-export { type Caller } from './machine/caller.ts'
+export type { Caller } from './machine/caller.ts'
 export {
   type Combination,
   type CombinedMachine,
@@ -56,7 +56,7 @@ export type {
   RecordOutcome,
 } from './machine/history.ts'
 export type { Idempotency } from './machine/idempotency.ts'
-export { type Schema } from './machine/input-schemas.ts'
+export type { Schema } from './machine/input-schemas.ts'
 export type { DrainEnd } from './machine/nodes.ts'
 export type { PendingCall, PendingEffect, PendingTimer } from './machine/pending-work.ts'
 export { isRejection, type RejectionCodeOf, type ReservedRejectionCode } from './machine/rejections.ts'
@@ -74,8 +74,8 @@ export {
 export type { IndexKey } from './machine/tables/table-indexes.ts'
 export type { Index } from './model/entry.ts'
 export type { QuorumPolicy, VoterSet } from './model/group.ts'
-export { type Incarnation, type Process, type Role } from './model/identity.ts'
-export { type ReplicaBounds, type ReplicaLimits, type ReplicaTimeouts } from './model/limits-and-timeouts.ts'
+export type { Incarnation, Process, Role } from './model/identity.ts'
+export type { ReplicaBounds, ReplicaLimits, ReplicaTimeouts } from './model/limits-and-timeouts.ts'
 export type { Versions } from './model/versions.ts'
 export type { Clock } from './ports/clock.ts'
 export type { Storage } from './ports/storage.ts'

@@ -37,7 +37,7 @@ export type { ClusterNode, ExecOptions, ExecOutput, RingStatus } from './cluster
 export type { Output } from './cluster/wait.ts'
 export { MachineStage, type MachineStageOptions, type StagedCommands } from './machine/machine-stage.ts'
 export type { Bystander, BystanderCounts, Bystanders } from './nemesis/bystanders.ts'
-export { type Journal, type Verdict } from './nemesis/journal.ts'
+export type { Journal, Verdict } from './nemesis/journal.ts'
 export { Nemesis, type NemesisPlan } from './nemesis/nemesis.ts'
 export type { ControlledProcess } from './nemesis/reconciler.ts'
 export {
@@ -67,8 +67,8 @@ export {
   simulate,
 } from './simulate/replicas/simulate.ts'
 export type { Plan } from './simulate/run.ts'
-export { type FaultPlan, type FaultWeights } from './simulate/world/faults.ts'
-export { type Random } from './simulate/world/random.ts'
-export { type VirtualClock } from './virtual/clock.ts'
+export type { FaultPlan, FaultWeights } from './simulate/world/faults.ts'
+export type { Random } from './simulate/world/random.ts'
+export type { VirtualClock } from './virtual/clock.ts'
 export { VirtualCluster, type VirtualClusterOptions, type VirtualPorts } from './virtual/cluster.ts'
 export type { VirtualProcess } from './virtual/process.ts'

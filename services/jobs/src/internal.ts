@@ -2,7 +2,7 @@
 
 export type { StartedAttempt } from './machine/attempts.ts'
 export type { PauseInput, PutInput, RemoveInput, RunInput } from './machine/jobs.ts'
-export { type JobsReplica, type ReportInput, type StopInput } from './machine/machine.ts'
+export type { JobsReplica, ReportInput, StopInput } from './machine/machine.ts'
 export { label } from './machine/nodes.ts'
 export { outputOf } from './machine/output.ts'
 export type { RejectionCode } from './machine/rejections.ts'

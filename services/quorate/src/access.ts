@@ -6,7 +6,7 @@ import type { Io } from './io.ts'
 import { GroupClient } from './status.ts'
 
 /** Kinds of names to which an identity can be restricted. */
-export const prefixKinds: readonly string[] = ['keys', 'locks', 'jobs']
+const prefixKinds: readonly string[] = ['keys', 'locks', 'jobs']
 
 export const shellOf = (io: Io): Shell => ({
   prefixKinds,

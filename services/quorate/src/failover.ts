@@ -2,9 +2,16 @@
 // that runs for long gets a delegation: a short-lived token for the other nodes, with only the permissions that it needs.
 // The token stays in this process, and is sent only over TLS.
 
-import { prepareAdminCall, type SingleCall } from '@quorate/client/base'
 import type { Delegation, Permissions } from '@quorate/client'
-import { failureOf, Node, type NodeResponse, NoResponse, pause } from '@quorate/client/base'
+import {
+  failureOf,
+  Node,
+  type NodeResponse,
+  NoResponse,
+  pause,
+  prepareAdminCall,
+  type SingleCall,
+} from '@quorate/client/base'
 import { plain } from '@quorate/server/command-line'
 import type { NodeOptions } from '@quorate/server/command-line/nodes'
 import { generateToken, hashToken } from '@quorate/server/commands'
@@ -61,7 +68,7 @@ export class Failover implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     this.#stop.abort()
     const call = prepareAdminCall('commands', 'endDelegation', { sha256: hashToken(this.#token) })
-if (this.#others.length > 0) await this.#send(call, AbortSignal.timeout(500))
+    if (this.#others.length > 0) await this.#send(call, AbortSignal.timeout(500))
     for (const node of [this.#socket, ...this.#others]) node.close()
   }
 
@@ -76,7 +83,7 @@ if (this.#others.length > 0) await this.#send(call, AbortSignal.timeout(500))
     const { role, prefixes } = this.#needs
     const permissions = this.#delegation === null ? { role, prefixes: prefixes ?? undefined } : {}
     const call = prepareAdminCall('commands', 'delegate', { sha256: hashToken(this.#token), ...permissions })
-const response = await this.#send(call, this.#stop.signal)
+    const response = await this.#send(call, this.#stop.signal)
     // The command itself reports an outage.
     if (response === null) return responseTimeoutMs
     const failure = failureOf(response)
@@ -130,10 +137,7 @@ const response = await this.#send(call, this.#stop.signal)
   }
 
   /** Asks each node once. Returns the first success, or a rejection by this host's node, or else `null`. */
-  async #send(
-    { request }: SingleCall<unknown>,
-    signal: AbortSignal,
-  ): Promise<NodeResponse | null> {
+  async #send({ request }: SingleCall<unknown>, signal: AbortSignal): Promise<NodeResponse | null> {
     // Only the socket can create a token.
     for (const node of [this.#socket, ...(this.#delegation === null ? [] : this.#others)]) {
       if (signal.aborted) break

@@ -24,17 +24,6 @@ export function checkText(field: string, text: string): string {
   return /\p{Cs}/u.test(text) ? rejectField(field, 'not contain half of a surrogate pair', text) : text
 }
 
-/** Encodes a name as one segment of a path. @throws {ServiceError} as `checkText` */
-export const encodeName = (field: string, name: string): string => encodeURIComponent(checkText(field, name))
-
-/** Encodes a query, without the `?`. Leaves out what is `undefined`. @throws {ServiceError} as `checkText` */
-export const encodeQuery = (query: Readonly<Record<string, unknown>>): string =>
-  Object.entries(query)
-    .flatMap(([field, values]) =>
-      [values ?? []].flat().map((value) => `${field}=${encodeName(field, `${value}`)}`),
-    )
-    .join('&')
-
 /**
  * Returns a value as JSON.
  *

@@ -27,7 +27,7 @@ export interface NodeOptions extends TransportOptions {
 
 export interface NodeRequest {
   readonly method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'
-  /** Path with its query. Encode the names in it with `encodeName`. */
+  /** Path with its query. Encode the names in it with `encodeURIComponent`. */
   readonly path: string
   /** The names must be in lower case. */
   readonly headers?: Readonly<Record<string, string>> | undefined

@@ -10,16 +10,21 @@ export interface SingleCall<Result> {
   read(response: NodeResponse): Result
 }
 
+type PrepareCall<Types extends Pick<ServiceTypes, 'commands' | 'queries'>> = <
+  Kind extends 'commands' | 'queries',
+  Name extends keyof Types[Kind] & string,
+>(
+  kind: Kind,
+  name: Name,
+  input: InputOf<Types[Kind][Name]>,
+) => SingleCall<ResultOf<Types[Kind][Name]>>
+
 /** Returns the function that prepares the calls of a service whose inputs are objects in plain JSON. */
 export const prepareCallsOf =
-  <Types extends Pick<ServiceTypes, 'commands' | 'queries'>>(namespace: string) =>
-  <Kind extends 'commands' | 'queries', Name extends keyof Types[Kind] & string>(
-    kind: Kind,
-    name: Name,
-    input: InputOf<Types[Kind][Name]>,
-  ): SingleCall<ResultOf<Types[Kind][Name]>> => ({
+  <Types extends Pick<ServiceTypes, 'commands' | 'queries'>>(namespace: string): PrepareCall<Types> =>
+  (kind, name, input) => ({
     request: { method: 'POST', path: `/${kind}/${namespace}/${name}`, body: input as object | undefined },
     read: (response) => resultOf<{ readonly result: never }>(response).result,
   })
 
-export const prepareAdminCall = prepareCallsOf<AdminOperations>('admin')
+export const prepareAdminCall: PrepareCall<AdminOperations> = prepareCallsOf('admin')

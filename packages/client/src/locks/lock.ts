@@ -1,7 +1,7 @@
 // Requests for locks, and the lock that a session holds once its request is granted.
 
-import { ServiceRejection } from '../base/calls.ts'
 import { type HeldLease, Lease } from '@quorate/lease'
+import { ServiceRejection } from '../base/calls.ts'
 import { checkDuration } from '../base/encode.ts'
 import { ServiceError } from '../base/errors.ts'
 import type { RequestStatus, WantedLock } from '../types.ts'

@@ -180,7 +180,8 @@ test('the history shows the first copy as an ordinary command, and no other', ()
 
 test('a rejection is forgotten only if each copy in its entry has named it in retryOn', () => {
   const group = new Group()
-  const take = (key: string, retryOn: string | null = 'too-low') => keyed(key, 'add', -1, { retryOn, client: key })
+  const take = (key: string, retryOn: string | null = 'too-low') =>
+    keyed(key, 'add', -1, { retryOn, client: key })
   group.send([take('a'), take('b', 'other'), take('c'), take('c', null), take('d', null), take('d')])
   group.send([['add', 5]])
   const rejected = ['too-low', { sum: 0 }]

@@ -137,7 +137,7 @@ test('without a majority, commands and long polls fail, and stale reads are mark
   await group.node(3).replica.ready()
   equal([(await add(url)).status, (await fetch(`${url}/readyz`)).status], [200, 200])
   await group.node(3).app.close()
-  const events = [...(await stream.text()).matchAll(/^event: (.*)$/gm)].map(([, name]) => name)
+  const events = [...(await stream.text()).matchAll(/^event: (?!position)(.*)$/gm)].map(([, name]) => name)
   equal(events.slice(0, 3), ['value', 'no-quorum', 'value'])
 })
 

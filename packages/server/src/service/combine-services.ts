@@ -1,7 +1,6 @@
 // Combines services into one, so that they share a replica, a port and the group's tokens.
 
-import type { ServiceTypes } from '@quorate/client'
-import { type TypedService } from '@quorate/client'
+import type { ServiceTypes, TypedService } from '@quorate/client'
 import type { Machine } from '@quorate/core'
 import { type CombinedMachine, combine } from '@quorate/core'
 import type { Mount, Service, ServicePart } from './define-service.ts'

@@ -2,8 +2,7 @@
 // rule and code. shorthand.ts expands the short forms into it, so the dispatcher knows no other.
 
 import type { Change } from '@quorate/client'
-import type { Caller, Machine, ReadonlyTable, Schema, StateOf } from '@quorate/core'
-import { type RejectionCodeOf } from '@quorate/core'
+import type { Caller, Machine, ReadonlyTable, RejectionCodeOf, Schema, StateOf } from '@quorate/core'
 import type { Role } from '../access/rules.ts'
 import type { Call, ParsedCommands, QueryCall, WatchCall } from './call.ts'
 export type InputOf<S extends Schema> = NonNullable<S['~standard']['types']>['input']
@@ -13,9 +12,7 @@ export type OutputOf<S extends Schema> = NonNullable<S['~standard']['types']>['o
 export type Kind = 'commands' | 'queries' | 'watches'
 
 /** Names by their kind. `undefined` stands for all names of its kind. */
-export type Names<Kinds extends string = string> = Readonly<
-  Record<Kinds, string | readonly string[] | undefined>
->
+type Names<Kinds extends string = string> = Readonly<Record<Kinds, string | readonly string[] | undefined>>
 
 /** The options of all operations, in both forms. */
 export interface OperationOptions<Input, Kinds extends string = string> {

@@ -14,12 +14,9 @@ import { scheduleQueries, scheduleWatches } from './operations/schedule.ts'
 import { reportProblems } from './problems.ts'
 import { trackTags } from './tags.ts'
 
-/**
- * Returns the job service. Run it with `serve`, or as the part `jobs` of `combineServices`. The node then also runs jobs.
- *
- * @param options what a node may run
- */
-export const jobService = (options: RunnerOptions | ((node: JobsNode) => RunnerOptions) = {}) =>
+type Options = RunnerOptions | ((node: JobsNode) => RunnerOptions)
+
+const create = (options: Options) =>
   defineService({
     machine: jobs,
     namespace: 'jobs',
@@ -44,3 +41,13 @@ export const jobService = (options: RunnerOptions | ((node: JobsNode) => RunnerO
       return { applications, changes }
     },
   })
+
+/** Names the type, so that the compiler can write the declaration of a combination with this part. */
+export interface JobService extends ReturnType<typeof create> {}
+
+/**
+ * Returns the job service. Run it with `serve`, or as the part `jobs` of `combineServices`. The node then also runs jobs.
+ *
+ * @param options what a node may run
+ */
+export const jobService = (options: Options = {}): JobService => create(options)

@@ -11,8 +11,7 @@ import { requestCommands, requestQueries } from './operations/requests.ts'
 import { sessionCommands, sessionQueries, sessionWatches } from './operations/sessions.ts'
 import { groupRenewals } from './renewals.ts'
 
-/** Runs the lock service with `serve`, or as the part `locks` of `combineServices`. */
-export const lockService = defineService({
+const service = defineService({
   machine: locks,
   namespace: 'locks',
   prefixKinds: ['locks'],
@@ -41,3 +40,9 @@ export const lockService = defineService({
     return groupRenewals(node)
   },
 })
+
+/** Names the type, so that the compiler can write the declaration of a combination with this part. */
+export interface LockService extends Readonly<typeof service> {}
+
+/** Runs the lock service with `serve`, or as the part `locks` of `combineServices`. */
+export const lockService: LockService = service

@@ -24,8 +24,7 @@ const statuses: Readonly<Record<RejectionCode, number>> = {
   full: 507,
 }
 
-/** Runs the store with `serve`, or as the part `store` of `combineServices`. */
-export const storeService = defineService({
+const service = defineService({
   machine: store,
   namespace: 'store',
   prefixKinds: ['keys'],
@@ -49,3 +48,9 @@ export const storeService = defineService({
     await serveEtcd(app, host)
   },
 })
+
+/** Names the type, so that the compiler can write the declaration of a combination with this part. */
+export interface StoreService extends Readonly<typeof service> {}
+
+/** Runs the store with `serve`, or as the part `store` of `combineServices`. */
+export const storeService: StoreService = service

@@ -2,8 +2,7 @@
 
 import swagger from '@fastify/swagger'
 import type { Schema } from '@quorate/core'
-import type { FastifyInstance } from 'fastify'
-import { type RouteOptions } from 'fastify'
+import type { FastifyInstance, RouteOptions } from 'fastify'
 import { jsonSchemaTransform } from 'fastify-type-provider-zod'
 import { z } from 'zod'
 import type { Rule } from '../../access/rules.ts'
