@@ -96,7 +96,7 @@ async function send(
 
 function isLateAndUnapplied({ response, mayHaveApplied }: Sent): boolean {
   const failure = failureOf(response)
-  const isLate = response.status === 410 && failure?.code === 'command-expired'
+  const isLate = response.status === 410 && failure?.code === 'command-expired' && !failure['hasSubmitted']
   return isLate && (!mayHaveApplied || failure['outcome'] === 'unapplied')
 }
 

@@ -5,7 +5,7 @@ import type { Registry } from 'prom-client'
 import { z } from 'zod'
 import type { Endpoint } from '../adapters/tls/endpoint.ts'
 import type { QueryCall } from '../service/call.ts'
-import type { BuiltInOptions, OperationBuilder } from '../service/operation.ts'
+import type { BuiltInOptions } from '../service/operation.ts'
 import { operationsOf } from '../service/operation.ts'
 import type { GroupStatus } from './status/group-status.ts'
 import type { Timeline } from './status/timeline.ts'
@@ -18,7 +18,7 @@ export interface AdminContext {
   collectMetrics(): Registry
 }
 
-export const define: OperationBuilder<Machine, AdminContext, never, BuiltInOptions> = operationsOf()
+export const define = operationsOf<Machine, AdminContext, never, BuiltInOptions>()
 
 /** No command of this service needs an idempotency key: a repetition does no harm, and some work without a majority. */
 export const operatorCommand = { role: 'operator', idempotent: true } as const

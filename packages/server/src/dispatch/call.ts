@@ -185,7 +185,7 @@ export class CommandCall extends ReadCall implements Call {
       key: deriveKey(this.#idempotency.key, position),
       notAfterMs: this.#idempotency.notAfterMs,
       // The request as the client sent it: a schema or the code may add another random value to each copy.
-      fingerprint: checked === null ? undefined : [checked.name, checked.input.given],
+      fingerprint: checked === null ? undefined : [checked.name, name, checked.input.given],
       retryOn,
     }
     const submit = Reflect.get(

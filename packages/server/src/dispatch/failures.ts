@@ -42,11 +42,14 @@ export class Failures {
     this.#showsBugs = showsBugs
   }
 
-  /** Returns the failure of a call that has thrown an error. Logs the error if it is a bug. */
+  /**
+   * Returns the failure of a call that has thrown an error. Logs the error if it is a bug.
+   * The detail `hasSubmitted` tells a client that it must not send the call again with a new key.
+   */
   describe(error: unknown, facts: CallFacts = {}): RequestError {
     const found = this.#classify(error, facts)
     const { status, code, message, outcome, headers, details } = facts.mayHaveApplied
-      ? markUnknown(found)
+      ? markUnknown({ ...found, details: { ...found.details, hasSubmitted: true } })
       : found
     return new RequestError(status, code, message, {
       ...(headers && { headers }),
@@ -134,7 +137,8 @@ const clientFailures: { readonly [Code in QuorateErrorCode]?: Omit<Failure, 'mes
   InvalidInput: { status: 400, code: 'bad-request' },
   Unserializable: { status: 400, code: 'bad-request' },
   CommandExpired: { status: 410, code: 'command-expired' },
-  KeyReused: { status: 422, code: 'key-reused', outcome: 'unapplied' },
+  // A retry gets this, too, if its operation submits another command than at first.
+  KeyReused: { status: 422, code: 'key-reused', outcome: 'unknown' },
   MetadataFull: { status: 507, code: 'metadata-full' },
   TooManyKeys: { status: 429, code: 'too-many-keys' },
 }

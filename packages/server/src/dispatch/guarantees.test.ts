@@ -92,7 +92,7 @@ for (const [title, [first, next]] of Object.entries(deployments)) {
           is(await call(pay, { account, amount: -1 }, { nodeid, key: rejectedKey }), 'overdrawn unapplied')
           equal(await call(pay, { account, amount: 5 }, { nodeid, key }), { cents: 500 })
         }
-        is(await call(pay, { account, amount: 6 }, { key }), 'key-reused unapplied')
+        is(await call(pay, { account, amount: 6 }, { key }), 'key-reused unknown')
       })
 
       test(`${adapter} ${pay}: only a call that has changed nothing is unapplied`, async () => {

@@ -43,6 +43,8 @@ export interface Target<Owner = OpenService> {
   /** `null` if no version is audited. */
   readonly audit: AuditRule | null
   readonly waits: boolean
+  /** False if some version takes no input. */
+  readonly needsInput: boolean
   readonly inputBytesMax: number
 }
 
@@ -59,7 +61,6 @@ export function listTargets<Owner extends Mount>(service: Owner): Target<Owner>[
   return [...new Set(versions.flatMap(({ operations }) => [...operations.keys()]))].map((key) => {
     const all = versions.flatMap(({ operations }) => operations.get(key) ?? [])
     const path = namespace === undefined ? `/${key}` : key.replace(/^\w+/, `/$&/${namespace}`)
-    // If only some versions are public, the others need the client's identity.
     const role = identityRoles.find((role) => all.some((each) => each.role === role)) ?? null
     return {
       service,
@@ -70,6 +71,7 @@ export function listTargets<Owner extends Mount>(service: Owner): Target<Owner>[
       rule: { role, prefixes: all.some(({ names }) => names) ? 'scoped' : 'unrestricted' },
       audit: all.map(auditRuleOf).find(Boolean) ?? null,
       waits: all.some((each) => each.kind !== 'watches' && each.waits),
+      needsInput: all.every(({ input }) => input !== null),
       inputBytesMax: Math.max(...all.map((each) => each.inputBytesMax ?? bodyBytesMax)),
     }
   })

@@ -5,6 +5,7 @@ import type { Collector, WatchCall } from '../service/call.ts'
 import type { Feed, Followed, WatchOperation } from '../service/operation.ts'
 import { checkSynchronous } from '../service/shorthand.ts'
 import type { Listener } from '../service/topics.ts'
+import { runGuarded } from '../service/topics.ts'
 import { ReadCall, versionSwitched } from './call.ts'
 import type { CheckedCall, DispatcherOptions } from './dispatcher.ts'
 import type { EventFeed } from './event-streams.ts'
@@ -60,13 +61,7 @@ export async function openWatch(
   const { node } = instance
   const call = new StreamCall(instance, request, name)
   const close = (): void => {
-    for (const end of call.ends.splice(0))
-      try {
-        end()
-      } catch (error) {
-        // The other functions must still run, or their subscriptions would leak.
-        failures.log.error(error)
-      }
+    for (const end of call.ends.splice(0)) runGuarded(end, failures.log.error)
   }
   const failed = (error: unknown): object => {
     const { code, message, details } = failures.describe(blameQuery(name, error), { codec: request.codec })
@@ -77,7 +72,7 @@ export async function openWatch(
     const next =
       typeof opened === 'function'
         ? readFeed(
-            reportIfSlow<void, ReturnType<typeof opened>>(node, name, opened),
+            reportIfSlow<void, ReturnType<typeof opened>>(node, name, () => checkSynchronous(name, opened())),
             createFormat(checked),
             failed,
           )

@@ -276,8 +276,12 @@ async function open<M extends Machine>(
     listPrefixKinds(definition),
   )
   await services.open([admin, ...mounts], () => settings.followSwitch())
-  // Two metrics with the same name must fail the start, and not each scrape.
-  collectMetrics()
+  // Two metrics with the same name must fail the start, and not each scrape after the switch to the newest versions.
+  Registry.merge([
+    metrics,
+    service.metrics,
+    ...services.all.flatMap(({ instances }) => instances[0]?.node.metrics ?? []),
+  ])
   await serve(new Dispatcher(services.all, dispatching))
   watchCredentials(service, endpoint)
   watchMemory(service)

@@ -53,7 +53,8 @@ export class Services {
     let replica: Replica = part === null ? this.#whole : this.#whole.part(part as never)
     for (const [age, version] of versions.entries()) {
       const { machine, topics, authenticate, perform = {}, concurrency = {} } = version
-      const isRunning = (): boolean => !node.isOutdated && (instances[age + 1]?.node.isOutdated ?? true)
+      const olderVersion = versions[age + 1]?.machine?.version ?? -1
+      const isRunning = (): boolean => !node.isOutdated && node.replica.version > olderVersion
       const node: ServiceNode = new ServiceNode(replica, this.#host, { part, machine, topics, isRunning })
       this.#nodes.add(node)
       if (node.isOutdated) break

@@ -77,7 +77,8 @@ export interface Call<M extends Machine = Machine, Context = unknown, Scopes ext
   readonly idempotencyKey: string | undefined
   /**
    * Submits a command for the caller. The reducer gets the input as it is: the operation's schema replaces that of the
-   * machine. If the client retries, each submission gets the outcome that the one at its position had at first.
+   * machine. If the client retries, the code runs again, and must submit the same commands in the same order. Each
+   * then gets its first outcome. Commands that bypass this, such as those of `node.submit`, have no such guarantee.
    */
   readonly submit: ParsedCommands<M>
 }

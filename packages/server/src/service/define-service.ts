@@ -150,7 +150,7 @@ export interface DefinedService<
       readonly rejectionCode: RejectionCodeOf<M>
     }> {
   /**
-   * The options without `machine`, `previous` and `build`, so that the next version names only what differs:
+   * The options without `machine`, `previous`, `build` and `routes`, so that the next version names only what differs:
    * `defineService({ ...v1.definition, machine, previous: v1 })`.
    */
   readonly definition: PlainOptions<M, Events, Kinds> & {
@@ -200,7 +200,7 @@ export function defineService<
     >,
 ): DefinedService<M, Commands, Queries, Watches, Events, Context, Kinds> {
   const given = definition as unknown as ServiceDefinition
-  const { machine, previous, build, ...reusable } = given
+  const { machine, previous, build, routes: _, ...reusable } = given
   const { namespace } = reusable
   if (machine?.inputs === undefined) rejectDefinition('machine must be a result of defineMachine')
   if (previous !== undefined) checkPrevious(given, previous?.versions?.[0])
@@ -278,12 +278,16 @@ function expandDefinition(definition: Partial<ServiceDefinition>): ServiceVersio
 }
 
 function checkPrevious(
-  { machine, namespace }: ServiceDefinition,
+  { machine, namespace, routes }: ServiceDefinition,
   previous: ServiceVersion | undefined,
 ): void {
   if (previous?.machine === undefined || previous.machine !== machine.previous)
     rejectDefinition(
       `previous must be the service of the machine that is the 'previous' of version ${machine.version}`,
+    )
+  if (previous.routes !== undefined && routes === undefined)
+    rejectDefinition(
+      'previous has routes, which no version inherits. Give this one its own, or an empty function',
     )
   if (previous.namespace !== namespace)
     rejectDefinition(

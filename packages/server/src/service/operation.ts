@@ -67,7 +67,7 @@ export type Returned<T> = T extends Uint8Array | Date
 
 interface LongForm<Input extends Schema, Result extends Schema, Kinds extends string>
   extends OperationOptions<OutputOf<Input>, Kinds> {
-  /** Lowest role that may call it. `null` admits everybody, even without a token. */
+  /** Lowest role that may call it. Only our stateless services may use `null`, which needs no token. */
   readonly role: Role | null
   /** If there is no input, use `z.void()`. */
   readonly input: Input
@@ -145,7 +145,12 @@ export interface Operation<K extends Kind, M, Context, Kinds, Input, Result> {
 }
 
 /** The result of `operationsOf`. */
-export interface OperationBuilder<M extends Machine, Context, Scopes extends string = never, More = unknown> {
+export interface OperationBuilder<
+  M extends Machine,
+  Context,
+  Scopes extends string = never,
+  More = { readonly role: Role },
+> {
   command<Input extends Schema, Result extends Schema, Kinds extends string = never>(
     definition: LongForm<Input, Result, Kinds> &
       CommandOptions<M, OutputOf<Input>> &
@@ -199,7 +204,8 @@ export const operationsOf = <
   M extends Machine,
   Context = unknown,
   Scopes extends string = never,
->(): OperationBuilder<M, Context, Scopes> => ({
+  More = { readonly role: Role },
+>(): OperationBuilder<M, Context, Scopes, More> => ({
   command: (definition) => ({ ...definition, kind: 'commands' }),
   query: (definition) => ({ ...definition, kind: 'queries' }),
   watch: (definition) => ({ ...definition, kind: 'watches' }),

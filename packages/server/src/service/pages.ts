@@ -69,6 +69,8 @@ export async function fillPage<Item>(
   const endMs = performance.now() + searchMs
   const items: Item[] = []
   let cursor: string | null = null
+  /** The cursor of a skipped row would reveal its key. */
+  let cursorOfItem: string | null = null
   let length = 0
   for await (const entry of entries) {
     if (entry === undefined) continue
@@ -76,8 +78,10 @@ export async function fillPage<Item>(
     if (cursor !== null && performance.now() > endMs) return { items, cursor }
     if (item !== undefined) {
       length += JSON.stringify(plainJson.encode(item)).length
-      if (items.length === limit || (length > pageLengthMax && items.length > 0)) return { items, cursor }
+      if (items.length === limit || (length > pageLengthMax && items.length > 0))
+        return { items, cursor: cursorOfItem }
       items.push(item)
+      cursorOfItem = next
     }
     cursor = next
   }

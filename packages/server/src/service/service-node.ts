@@ -266,14 +266,20 @@ export class ServiceNode<M extends Machine = Machine> {
   }
 
   /**
-   * Returns the replica of another part of `combineServices`. Its commands bypass the permissions of that part.
+   * Returns the replica of another part of `combineServices`. Its commands bypass that part's permissions, and
+   * the idempotency key of a call.
    *
-   * @throws {TypeError} no part has this machine as its newest version
+   * @throws {TypeError} no part has this machine
    */
   findPart<Part extends Machine>(machine: Part): Replica<Part> {
     const { parts = {} } = this.#host.machine as Partial<CombinedMachine>
-    const name = Object.keys(parts).find((each) => parts[each] === machine)
-    if (name !== undefined) return this.#host.replica.part(name as never) as Replica as Replica<Part>
+    for (const [name, newest] of Object.entries(parts)) {
+      let replica: Replica = this.#host.replica.part(name as never)
+      for (let each: Machine | undefined = newest; each !== undefined; each = each.previous) {
+        if (each === machine) return replica as Replica<Part>
+        replica = replica.previous as Replica
+      }
+    }
     throw new TypeError(`Add the service of the machine '${machine.name}' to the parts of combineServices`)
   }
 

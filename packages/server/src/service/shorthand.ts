@@ -163,12 +163,19 @@ function checkOperation(machine: Machine | undefined, path: string, operation: A
   for (const option of Object.keys(operation))
     if (!knownOptions[kind].includes(option as never))
       rejectDefinition(`${path} has the unknown option '${option}'`)
-  if (role !== null) checkRoleName(`${path}.role`, role)
+  if (role !== null || machine !== undefined) checkRoleName(`${path}.role`, role)
   if (names !== 'scoped' && typeof names !== 'function')
     rejectDefinition(`${path}.names must be a function of the input, or 'scoped' (got ${inspect(names)})`)
   for (const field of ['input', 'result'] as const)
     if (operation[field] !== null && !isSchema(operation[field]))
       rejectDefinition(`${path}.${field} must be a Standard Schema. If there is none, use z.void()`)
+  // `call.submit` trusts the operation's schema. An inherited operation would bypass the new schema of its command.
+  const isSchemaOf = (some: Machine | undefined): boolean =>
+    [...(some?.inputs.values() ?? [])].some((each) => each === input)
+  if (kind === 'commands' && isSchemaOf(machine?.previous) && !isSchemaOf(machine))
+    rejectDefinition(
+      `${path}.input is a schema that this version of the machine has replaced. Use the new one`,
+    )
   const code = kind === 'watches' ? 'open' : 'run'
   if (typeof Reflect.get(operation, code) !== 'function')
     rejectDefinition(`${path}.${code} must be a function`)

@@ -79,11 +79,18 @@ export class Topics<Event = unknown> {
   }
 
   #notify(listeners: Iterable<Listener<Event>>, event: Event | null): void {
-    for (const listener of listeners)
-      try {
-        listener(event)
-      } catch (cause) {
-        this.#report(new Error('The listener of a topic has thrown an error', { cause }))
-      }
+    const report = (cause: unknown): void =>
+      this.#report(new Error('The listener of a topic has thrown an error', { cause }))
+    for (const listener of listeners) runGuarded(() => listener(event), report)
+  }
+}
+
+/** Runs a callback of a service. Neither its error nor its rejected promise may stop the node, or other callbacks. */
+export function runGuarded(callback: () => unknown, report: (error: unknown) => void): void {
+  try {
+    const result = callback()
+    if (result instanceof Promise) result.catch(report)
+  } catch (error) {
+    report(error)
   }
 }

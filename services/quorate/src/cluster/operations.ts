@@ -74,7 +74,7 @@ export interface ManagedHost {
   readonly paths: HostPaths
 }
 
-const define = operationsOf<Machine, ManagedHost | null>()
+const define = operationsOf<Machine, ManagedHost | null, never, unknown>()
 
 /** @throws {RequestError} `unmanaged-cluster` */
 function checkManaged(host: ManagedHost | null): ManagedHost {

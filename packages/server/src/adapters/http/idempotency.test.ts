@@ -35,7 +35,7 @@ test("a repeated request gets the first outcome at any node, and only that of it
   const [a, b] = [{ 'idempotency-key': 'a' }, { 'idempotency-key': 'b' }]
   equal(await Promise.all([1, 2, 3].map((nodeid) => add(group, nodeid, 5, a))), [5, 5, 5])
   is(await add(group, 1, 5, a, 'bob'), 10)
-  equal(await add(group, 2, 6, a), [422, 'key-reused', 'unapplied'])
+  equal(await add(group, 2, 6, a), [422, 'key-reused', 'unknown'])
   equal(await add(group, 1, 995, b), [507, 'too-high', 'unapplied'])
   is(await add(group, 1, -10, {}), 0)
   equal(await add(group, 3, 995, b), [507, 'too-high', 'unapplied'])
@@ -125,7 +125,7 @@ test('with a key of the caller, only the group can tell that no earlier call was
   equal(await outcomeOf('http://127.0.0.1:1', 'ann', 5_000), ['unavailable', 'unknown'])
   equal(await outcomeOf(group.url(1), 'revoked', 5_000), ['unauthorized', 'unknown'])
   equal(await outcomeOf(group.url(1), 'ann', 5_000), ['too-high', 'unapplied'])
-  equal(await outcomeOf(group.url(1), 'ann', 1), ['key-reused', 'unapplied'])
+  equal(await outcomeOf(group.url(1), 'ann', 1), ['key-reused', 'unknown'])
 })
 
 test.run()

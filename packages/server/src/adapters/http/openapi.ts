@@ -73,7 +73,7 @@ function describeOperation(
   })
   const verb = `${document.route.method === 'GET' ? 'get_' : ''}${key === 'events' ? 'follow' : verbs[kind]}`
   const operationId = `${verb}_${name.replaceAll('/', '.')}`
-  const body = input && { body: describeSchema(input, 'input') }
+  const body = input && document.route.method === 'POST' && { body: describeSchema(input, 'input') }
   const success = (kind === 'watches' ? describeStream : describeResult)(result ?? z.unknown())
   const response = { ...(schema.response as object), 200: success }
   return { url, schema: { ...schema, ...describeRule(rule), operationId, ...body, response } }

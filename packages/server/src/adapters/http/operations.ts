@@ -29,11 +29,11 @@ export function addOperationRoutes(app: Routes, dispatcher: Dispatcher): void {
   addJsonParser(app, typedJson)
   app.decorateRequest('isDispatched', false)
   for (const target of dispatcher.targets.values()) {
-    const { kind, input, survivesCredential } = target.newest
+    const { kind, survivesCredential } = target.newest
     const isSafe = kind !== 'commands'
     const querystring = strict({ ...(kind === 'queries' && stale.shape), ...(target.waits && hold.shape) })
     const findUserSources = () => dispatcher.findUserSources(target)
-    for (const method of isSafe && input === null ? (['POST', 'GET'] as const) : (['POST'] as const))
+    for (const method of isSafe && !target.needsInput ? (['POST', 'GET'] as const) : (['POST'] as const))
       app.route({
         method,
         url: target.path,
