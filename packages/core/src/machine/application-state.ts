@@ -12,7 +12,7 @@
 // - States are always frozen, in production too. Otherwise `Object.isFrozen` could return different results on
 //   different replicas, and readers could change the state.
 
-import { current, freeze, isDraftable } from 'immer'
+import { freeze, isDraftable } from 'immer'
 import { QuorateError, Rejection } from '../errors.ts'
 import type { CommandSource } from './commands.ts'
 import type { EntryContext } from './context.ts'
@@ -34,7 +34,7 @@ import {
   resultResponse,
 } from './responses.ts'
 import type { MembershipChange } from './sessions.ts'
-import { canServeAnotherCommand, checkDraft, checkState } from './state-check.ts'
+import { canServeAnotherCommand, checkDraft, checkState, peekState } from './state-check.ts'
 import { StateTables } from './tables/state-tables.ts'
 import type { TableTree } from './tables/table-tree.ts'
 
@@ -301,9 +301,7 @@ export class ApplicationState {
   #forbidGrowth(draft: object, context: EntryContext): () => void {
     const measure = (): number => {
       // Only a valid state has a size.
-      checkDraft(draft)
-      const state = current(draft)
-      checkState(state, this.#state, this.functions.hasParts)
+      const state = peekState(draft, this.#state, this.functions.hasParts)
       return context.bytes + estimateGrowth(state, this.#state)
     }
     const before = measure()

@@ -45,6 +45,9 @@ const shelf = defineMachine({
       circle.push(circle, circle)
       state.map.set('circle', Object.freeze(circle) as never)
     },
+    circleOfDrafts(state, isWrapped: boolean) {
+      state.map.set('circle', (isWrapped ? { maps: new Set([state.map]) } : state.map) as never)
+    },
   },
 })
 
@@ -145,7 +148,9 @@ test('timers and commands with `allowGrowth` add to a full state', () => {
 })
 
 test('a value without a size fails only its command', () => {
-  assert.equal(new Group(1).send([['count'], ['circle'], ['count']]), ['result', 'failed', 'result'])
+  const circles: Submitted[] = [['circle'], ['circleOfDrafts', false], ['circleOfDrafts', true]]
+  for (const circle of circles)
+    assert.equal(new Group(1).send([['count'], circle, ['count']]), ['result', 'failed', 'result'])
 })
 
 testRule(

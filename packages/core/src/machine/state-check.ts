@@ -10,7 +10,7 @@
 // The second check needs the finished state, because immer overlooks some mistakes. For example, it does not replace a
 // draft that a reducer has put into a frozen object.
 
-import { isDraft, isDraftable } from 'immer'
+import { current, isDraft, isDraftable } from 'immer'
 import { badOption, QuorateError } from '../errors.ts'
 import { adopt, localPrototype } from '../realms.ts'
 import { describeInstance, describePath } from './data/encode.ts'
@@ -26,6 +26,7 @@ interface DraftRecord {
   readonly callbacks_: readonly unknown[]
   readonly scope_: { readonly drafts_: readonly Draft[] }
   readonly base_: unknown
+  readonly modified_: boolean
   /** The changed copy; `null` if nothing was changed. */
   readonly copy_: unknown
   /** The keys that were set or deleted. Immer does not record them for a Set. */
@@ -82,6 +83,25 @@ function checkHoles(array: readonly unknown[], lengthBefore: number): void {
     `A reducer extended an array from ${lengthBefore} to ${array.length} items, with holes. If a client gives the ` +
       'index, check it, or use a Map',
   )
+}
+
+/** Returns the state that a draft has now, after both checks. The draft stays open. */
+export function peekState(draft: object, before: object, hasParts: boolean): object {
+  checkDraft(draft)
+  checkNoCircle(draft, 0)
+  const state = current(draft)
+  checkState(state, before, hasParts)
+  return state
+}
+
+/** Visits the same parts as immer's `current`, which would exhaust the stack if a draft contained itself. */
+function checkNoCircle(value: unknown, depth: number): void {
+  if (!isDraftable(value)) return
+  const drafted: DraftRecord | undefined = (value as Draft)[record]
+  if (drafted === undefined ? Object.isFrozen(value) : !drafted.modified_) return
+  if (depth > depthMax)
+    badOption(`A reducer nested the state deeper than ${depthMax} levels, perhaps in a circle`)
+  for (const part of contentsOf((drafted?.copy_ ?? value) as object)) checkNoCircle(part, depth + 1)
 }
 
 // ---- The finished state
