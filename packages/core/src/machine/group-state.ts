@@ -63,27 +63,14 @@ export function emptyGroupState(guard: boolean): GroupState {
   }
 }
 
-/**
- * Returns a copy of the state that the next entry does not affect until it is complete. Timers and effects are indexed
- * only if somebody reads them.
- */
+/** Returns a copy of the state that the next entry does not affect until it is complete. */
 export function checkpointGroupState(state: GroupState): GroupState {
-  const { scheduled, stalledMs } = state.timers
-  const savedTimers = state.timers.all()
-  const savedEffects = state.effects.save()
-  let timers: Timers | undefined
-  let effects: Effects | undefined
+  const { timers, effects, metadata } = state
   return {
     ...state,
-    metadata: new MetadataRecords(state.metadata.encoded),
-    get timers() {
-      timers ??= new Timers(savedTimers, scheduled, stalledMs)
-      return timers
-    },
-    get effects() {
-      effects ??= new Effects(savedEffects)
-      return effects
-    },
+    timers: timers.copy(),
+    effects: effects.copy(),
+    metadata: new MetadataRecords(metadata.encoded),
   }
 }
 

@@ -54,6 +54,14 @@ export class HashedMap<Value> {
     else this.#values.set(key, value)
   }
 
+  /** Fills this empty map with the values of another, without measuring or hashing them again. */
+  copyFrom(other: HashedMap<Value>): void {
+    for (const [key, value] of other.#values) this.#values.set(key, value)
+    for (const [key, value] of other.#hashed) this.#hashed.set(key, value)
+    Object.assign(this.#hash, other.#hash)
+    this.#bytes = other.#bytes
+  }
+
   /** Returns numbers that are equal for maps with equal values, whatever their history. */
   fingerprint(): readonly number[] {
     for (const [key, before] of this.#hashed) {

@@ -9,7 +9,7 @@ import { runGuarded } from './determinism/guard.ts'
 import { type Effects, isReserved } from './effects/effects.ts'
 import type { GroupState } from './group-state.ts'
 import type { MachineFailure } from './machine-failure.ts'
-import { decodeTimer, Timers } from './timers.ts'
+import { decodeTimer, type Timers } from './timers.ts'
 import { findVersion } from './versions.ts'
 
 /** The state after a migration, before the VIEW entry that switches to it. */
@@ -40,7 +40,7 @@ export function migrate(
 function step(before: Migration, next: Machine): Migration {
   const { group } = before
   const application = next.open()
-  const timers = new Timers(group.timers.all(), group.timers.scheduled, group.timers.stalledMs)
+  const timers = group.timers.copy()
   const effects = group.effects.copy()
   const context = new EntryContext({
     ...group,

@@ -43,13 +43,13 @@ export class Timers {
   readonly journal: Journal = new Journal()
   readonly #byKey = new HashedMap(saveTimer)
   /** The timers on cluster time, on the time of day, and on lease time. Each queue is in the order of firing. */
-  readonly #queues = {
+  #queues = {
     cluster: new BTree<Timer, undefined>(undefined, compareTimers),
     day: new BTree<Timer, undefined>(undefined, compareTimers),
     lease: new BTree<Timer, undefined>(undefined, compareTimers),
   }
   /** The leases, in the order in which their watches start. */
-  readonly #watches = new BTree<Timer, undefined>(
+  #watches = new BTree<Timer, undefined>(
     undefined,
     (a, b) => watchStartOf(a) - watchStartOf(b) || a.sequence - b.sequence,
   )
@@ -109,6 +109,17 @@ export class Timers {
   /** Returns the timers of each queue in order. */
   all(): readonly Timer[] {
     return Object.values(this.#queues).flatMap((queue) => queue.keysArray())
+  }
+
+  /** Returns a copy, many times faster than the constructor would. */
+  copy(): Timers {
+    const copy = new Timers([], this.scheduled, this.stalledMs)
+    const { cluster, day, lease } = this.#queues
+    copy.#byKey.copyFrom(this.#byKey)
+    copy.#queues = { cluster: cluster.clone(), day: day.clone(), lease: lease.clone() }
+    copy.#watches = this.#watches.clone()
+    for (const key of this.#searches) copy.#searches.add(key)
+    return copy
   }
 
   fingerprint(): unknown {

@@ -1,5 +1,6 @@
 // Bursts of costly work (R7.8). The machine's functions advance a fake stopwatch, so no test depends on the host's speed.
 
+import { mock } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -8,7 +9,9 @@ import { importFaulty } from '../../seeded-faults/faulty-copy.ts'
 import { MemoryNetwork } from '../in-process/memory-network.ts'
 import { MemoryDisk } from '../in-process/memory-storage.ts'
 import { defineMachine } from '../machine/define-machine.ts'
+import { HashedMap } from '../machine/hashed-map.ts'
 import { Table } from '../machine/tables/table.ts'
+import { EntryHash } from '../machine/tables/table-tree.ts'
 import { systemClock } from './clock.ts'
 import { failureOf, until } from './cluster.test-support.ts'
 import { openReplica } from './open-replica.ts'
@@ -154,6 +157,19 @@ test('a linearizable read waits for the paused entry, and the history has each c
   assert.is((await results).at(-1), count)
   const records = [...replica.history.entries()].flatMap((entry) => entry.records)
   assert.is(records.filter(({ name }) => name === 'work').length, count)
+})
+
+test('a pause does not index or hash the pending timers and effects again', async () => {
+  await using replica = await open()
+  await burst(replica)
+  replica.inspect(0)
+  const spies = [mock.method(HashedMap.prototype, 'put'), mock.method(EntryHash.prototype, 'add')]
+  const { results } = await pause(replica)
+  replica.inspect(0)
+  const calls = spies.map((spy) => spy.mock.callCount())
+  mock.reset()
+  await results
+  assert.ok(Math.max(...calls) < count, `${calls} calls`)
 })
 
 test('a command that is withdrawn during a pause is never applied', async () => {

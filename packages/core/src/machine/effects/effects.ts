@@ -206,7 +206,10 @@ export class Effects {
 
   /** Returns a copy. Unlike a restored one, it also has the effects whose `done` has yet to run in this entry. */
   copy(): Effects {
-    const copy = new Effects(this.save())
+    const copy = new Effects(this.#saveWith([]))
+    copy.#byKey.copyFrom(this.#byKey)
+    copy.#waiting.copyFrom(this.#waiting)
+    for (const [id, count] of this.#performed) copy.#performed.set(id, count)
     copy.#ended = [...this.#ended]
     return copy
   }

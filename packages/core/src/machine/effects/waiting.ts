@@ -19,6 +19,11 @@ export class WaitingEffects {
   /** The queues that may have a worker; `null` if all queues must be checked again. */
   #open: Set<SortedEffects> | null = null
 
+  /** Fills these empty queues with the effects of others. */
+  copyFrom(other: WaitingEffects): void {
+    for (const [name, queue] of other.#queues) this.#queues.set(name, queue.clone())
+  }
+
   add(effect: Effect): void {
     const name = queueOf(effect)
     const queue = this.#queues.get(name) ?? sortedEffects()
