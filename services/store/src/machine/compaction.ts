@@ -70,6 +70,9 @@ export function sweep(state: State, revision: number, ctx: Context): void {
   state.sweepFrom = positionAt(revision)
   state.isSweeping = false
   if (state.compacted > revision) mark(state, state.compacted, ctx)
+  // Only a later revision frees the last tombstones. But while they fill the memory, no put can make one.
+  else if (ctx.isMemoryFull && state.revision === revision && state.deleted.size > 0)
+    skipTo(state, revision + 1, ctx)
 }
 
 function drop(state: State, position: Position): void {
