@@ -177,7 +177,7 @@ export class Lock implements HeldLease, AsyncDisposable, Disposable {
 
   /**
    * Releases the lock. If its owner has acquired it several times (`reentrant`), release each `Lock`. A lock that was
-   * lost before causes no error. May be called again, for example after an error.
+   * lost before causes no error. After an error, the client keeps trying until the session ends.
    */
   release(): Promise<void> {
     if (this.#releasing === undefined) {
@@ -188,6 +188,7 @@ export class Lock implements HeldLease, AsyncDisposable, Disposable {
       this.#lease?.[Symbol.dispose]()
       this.#releasing = this.#commands.cancel(this.#id).catch((error) => {
         this.#releasing = undefined
+        void this.#commands.withdraw(this.#id)
         throw error
       })
     }
@@ -204,7 +205,8 @@ export class Lock implements HeldLease, AsyncDisposable, Disposable {
    * succeeds or the session ends.
    */
   [Symbol.dispose](): void {
-    this.release().catch(() => this.#commands.withdraw(this.#id))
+    // `release` keeps trying, and nobody could receive its error.
+    this.release().catch(() => {})
   }
 
   /** Records why the lock was lost. Called by the session. */
