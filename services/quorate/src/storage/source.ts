@@ -37,7 +37,7 @@ export async function openSource(given: string, archive?: number, work: LongWork
 
 function isFile(path: string): boolean {
   try {
-    return path === '-' || statSync(path, { throwIfNoEntry: false })?.isDirectory() === false
+    return path === '-' || statSync(path, { bigint: true, throwIfNoEntry: false })?.isDirectory() === false
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException
     const todo =

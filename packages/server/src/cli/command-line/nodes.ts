@@ -100,7 +100,7 @@ export function readNodeOptions(command: AnyCommand): NodeOptions {
     try {
       // A pipe or a terminal can be read only once.
       const paths = [isInFile ? tokenFile : undefined, ca, cert, key]
-      if (!paths.every((path) => path === undefined || statSync(path).isFile())) return {}
+      if (!paths.every((path) => path === undefined || statSync(path, { bigint: true }).isFile())) return {}
       const credentials = read()
       if (credentials.ca !== undefined) new X509Certificate(credentials.ca)
       return credentials

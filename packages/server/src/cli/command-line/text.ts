@@ -32,7 +32,8 @@ export const closedPipeCode = 141
  * write would go unnoticed.
  */
 export function openStdout(): Output {
-  if (!fstatSync(1).isFile()) return process.stdout
+  // Node.js 20 stops resolving the symbolic links of imports after a plain `stat` of a pipe. `bigint` has its own buffer.
+  if (!fstatSync(1, { bigint: true }).isFile()) return process.stdout
   return new Writable({
     write(chunk: Buffer, _, done) {
       try {
