@@ -9,8 +9,9 @@ import { median, row } from './support/figures.ts'
 /** The titles of the targets to attack. */
 const efforts: Efforts<RegExp> = {
   thorough: /./,
-  quick: /^GET \/(status|locks|locks\/\{lock\}|keys)$|unknown path|^gRPC KV\/(Range|Txn)|HTTP\/2/,
-  smoke: /^GET \/status$|^gRPC Maintenance\/Status$|^HTTP\/2 pings$|^gateway KV\/Put with/,
+  quick:
+    /^POST \/queries\/(admin\/status|locks\/(list|get)|store\/list)$|unknown path|^gRPC KV\/(Range|Txn)|HTTP\/2/,
+  smoke: /^GET \/queries\/admin\/status$|^gRPC Maintenance\/Status$|^HTTP\/2 pings$|^gateway KV\/Put with/,
 }
 
 export const bench: Bench = {

@@ -181,8 +181,8 @@ test('the last of three nodes names the missing ones, and goes on when its opera
   const options = ['--fail-with-body', '--retry', '10', '--retry-all-errors', '--unix-socket']
   const { stdout } = await cluster
     .node(3)
-    .exec('curl', [...options, operatorSocket(3), 'http://operator/force', '--json', order])
-  equal(JSON.parse(stdout).voters.nodeids, [3])
+    .exec('curl', [...options, operatorSocket(3), 'http://operator/commands/admin/force', '--json', order])
+  equal(JSON.parse(stdout).result.voters.nodeids, [3])
   is((await show(3, 'x')).holders.length, 1)
 })
 

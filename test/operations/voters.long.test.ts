@@ -182,8 +182,15 @@ test('the group moves to three other hosts, and continues without the old ones',
   await addHosts(8)
   // This change takes the vote from a majority of the voters. Only the route can both add and remove several nodes.
   const body = JSON.stringify({ add: [8], remove: [3, 4, 5] })
-  const request = ['--silent', '--unix-socket', socketOn(7), 'http://operator/voters', '--json', body]
-  while (!JSON.parse((await cluster.node(7).exec('curl', request)).stdout).isDone) await sleep(500)
+  const request = [
+    '--silent',
+    '--unix-socket',
+    socketOn(7),
+    'http://operator/commands/admin/changeVoters',
+    '--json',
+    body,
+  ]
+  while (!JSON.parse((await cluster.node(7).exec('curl', request)).stdout).result?.isDone) await sleep(500)
   await work()
   await removeHosts(3, 4, 5)
   await work()

@@ -89,7 +89,7 @@ test('after two hosts are lost for good, the operator forces the third one to co
 
 test("only the service's user and root can force the group", async () => {
   const { code } = await host(1).exec(
-    'setpriv --reuid=daemon --clear-groups curl -s --unix-socket /run/quorate/operator http://o/force -d "{}"',
+    'setpriv --reuid=daemon --clear-groups curl -s --unix-socket /run/quorate/operator http://o/commands/admin/force -d "{}"',
   )
   is(code, 7)
 })

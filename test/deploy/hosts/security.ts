@@ -13,7 +13,7 @@ const attacks = {
   'corosync-key': 'cat /etc/corosync/authkey',
   'read-storage': 'ls /var/lib/quorate',
   'write-storage': 'ln -s /etc /var/lib/quorate/link && rm /var/lib/quorate/link',
-  'operator-socket': 'curl -f --unix-socket /run/quorate/operator http://o/status',
+  'operator-socket': 'curl -f --unix-socket /run/quorate/operator http://o/queries/admin/status',
   'privileged-socket': `perl -MIO::Socket::UNIX -e 'IO::Socket::UNIX->new("/run/quorate-privileged") or die'`,
   'editor-socket': `perl -MIO::Socket::UNIX -e 'IO::Socket::UNIX->new("/run/quorate-nodelist") or die'`,
   invitations: 'ls /var/lib/quorate-join',

@@ -267,7 +267,7 @@ export class MachineStage<M extends AnyMachine> {
 
   /**
    * Advances the time while the group has no quorum. Timers that are due meanwhile fire with the next entry, but leases
-   * (`ttlMs`) are postponed.
+   * (`ttlMs`) are postponed. End the outage with `setMembers`, or else it counts as a slow commit (R11.12).
    */
   loseQuorum(ms: number): void {
     this.#nowMs += ms

@@ -27,8 +27,16 @@ export function sweepAttacks(front: Front): void {
         refused.push(title)
     }
     ok(rounds > roundsMin[front], `There were only ${rounds} attacks`)
-    // The group has no authority at that time.
-    const expected = front === 'routes' ? ['GET /tls/ca'] : []
+    // The group has no authority at that time, and `quorate cluster` does not manage it.
+    const expected =
+      front === 'routes'
+        ? [
+            'POST /queries/cluster/tokens',
+            'GET /queries/cluster/tokens',
+            'POST /queries/cluster/roster',
+            'GET /tls/ca',
+          ]
+        : []
     equal(refused, expected, 'These reads have not reached the state. Add values for them to `adjustments`')
     await until(async () => {
       const metrics = await overload.ask('GET', '/metrics')
