@@ -86,6 +86,10 @@ function testIncident(
   })
 }
 
+function limitMemory({ nodes }: Nodes, stateBytesMax: number): void {
+  for (const { replica } of nodes) replica.tune({ limits: { stateBytesMax } })
+}
+
 /** Lets a replica report a state that nodes in one process cannot reach, or cannot stay in. */
 function overrideStatus(nodes: Nodes, nodeid: number, changes: Partial<ReplicaStatus>): void {
   const { replica } = nodes.node(nodeid)
@@ -122,10 +126,12 @@ testIncident(
   ['QuorateNoQuorum', 'QuorateVoterMissing'],
 )
 
+testIncident('a full memory', (nodes) => limitMemory(nodes, 1), 'memory-full', ['QuorateMemoryFull'])
+
 testIncident(
-  'a full memory',
-  (nodes) => nodes.node(2).replica.tune({ limits: { stateBytesMax: 1 } }),
-  'memory-full',
+  'a nearly full memory',
+  (nodes) => limitMemory(nodes, Math.round(nodes.node(1).replica.status.memory.bytes / 0.8)),
+  'memory-nearly-full',
   ['QuorateMemoryFull'],
 )
 

@@ -97,11 +97,12 @@ export class Dispatcher {
    * Checks a call, and returns the function that runs it. Call both in the client's turn. The function of a query may be
    * called again, if its first result had to be dropped.
    *
+   * @param decode reads the request. It runs only for a client whom some version admits, and its errors are audited
    * @throws {RequestError} from both, for every kind of failure
    */
-  prepare(target: Target, request: CallRequest): () => Promise<CallResult> {
+  prepare(target: Target, peer: Peer, decode: () => CallRequest): () => Promise<CallResult> {
     const { audit, failures } = this.#options
-    const { peer } = request
+    let hasKey = false
     const describe = (): AuditedRequest => ({
       identity: peer.identity,
       from: peer.address,
@@ -109,6 +110,9 @@ export class Dispatcher {
       url: target.path,
     })
     try {
+      checkRule(peer.identity, target.rule)
+      const request = decode()
+      hasKey = request.idempotency !== undefined
       const call = this.#check(target, request)
       const rule = auditRuleOf(call.operation)
       if (!isAudited(rule, peer.identity)) return () => this.#run(call)
@@ -122,7 +126,7 @@ export class Dispatcher {
         return result
       }
     } catch (error) {
-      const failure = failures.describe(error, { hasKey: request.idempotency !== undefined })
+      const failure = failures.describe(error, { hasKey })
       if (isAudited(target.audit, peer.identity)) audit.reject(describe(), failure.status)
       throw failure
     }

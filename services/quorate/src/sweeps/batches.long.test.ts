@@ -58,7 +58,7 @@ async function openGroup() {
     async countRequests(): Promise<string[]> {
       const metrics = await nodes.node(1).service.metrics.metrics()
       return [
-        ...(metrics.match(/^quorate_request_duration_seconds_count.*route="\/(commands|queries|time).*/gm) ??
+        ...(metrics.match(/^quorate_request_duration_seconds_count.*route="\/(commands|queries).*/gm) ??
           []),
       ]
     },
@@ -80,7 +80,6 @@ function* callsOf({ method, template: path, schema }: Route): Iterable<Call> {
     yield call(valid, headers)
   yield call(valid, { 'idempotency-key': 'late', 'quorate-deadline': '1' })
   yield call(sampleOf(schema, '', 'other/thing'), keyed)
-  if (method === 'GET') return
   yield call({ body: { $date: 7 } }, { 'content-type': 'application/vnd.quorate+json' })
   yield call({ body: { unknown: 1 } })
   for (const { place, fill } of fieldsOf(schema))
@@ -106,7 +105,7 @@ test('a call has the same response, audit and metrics in a batch as alone', asyn
   for (const group of [single, batched]) group.takeAction()
   for (const route of await readRoutes(single.url)) {
     const { method, template: path } = route
-    if (!/^\/(commands\/|queries\/|time$)/.test(path)) {
+    if (method !== 'POST' || !/^\/(commands|queries)\/(locks|store|jobs|admin\/time$)/.test(path)) {
       is(await batched.sendInBatch('root', { method, path, headers: {}, body: undefined }), 'not-run', path)
       continue
     }

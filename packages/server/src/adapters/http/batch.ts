@@ -10,6 +10,7 @@ import { z } from 'zod'
 import type { Dispatcher, DispatcherOptions } from '../../dispatch/dispatcher.ts'
 import type { Failures } from '../../dispatch/failures.ts'
 import { formatFailure } from '../../dispatch/failures.ts'
+import { type Target } from '../../dispatch/services.ts'
 import { strict } from '../../service/schemas.ts'
 import { findClient } from './bound-clients.ts'
 import type { ObserveRequest } from './metrics.ts'
@@ -72,10 +73,8 @@ export function batchRoute(app: Routes, dispatcher: Dispatcher, options: BatchOp
     const target = dispatcher.targets.get(path)
     // The connection is closed if the client has gone, or if its credential was revoked.
     if (target === undefined || method !== 'POST' || reply.request.raw.socket.destroyed) return 'not-run'
-    const { kind, survivesCredential } = target.newest
     // The target's service may know a user's token, too. It decides when the call comes alone.
-    if (kind === 'watches' || survivesCredential || dispatcher.isForeignUser(target, peer.identity))
-      return 'not-run'
+    if (!isBatchable(target) || dispatcher.isForeignUser(target, peer.identity)) return 'not-run'
     const parsed = parseBody(reply.request, given, target.inputBytesMax)
     if (parsed === null) return 'not-run'
     const respond = (status: number, json: string | Buffer): CallResponse => {
@@ -83,7 +82,9 @@ export function batchRoute(app: Routes, dispatcher: Dispatcher, options: BatchOp
       return json.length > responseLengthMax ? 'response-too-long' : [status, `${json}`]
     }
     try {
-      const run = dispatcher.prepare(target, readCall(peer, { headers, query: {}, body: parsed.body }))
+      const run = dispatcher.prepare(target, peer, () =>
+        readCall(peer, { headers, query: {}, body: parsed.body }),
+      )
       return respond(200, (await run()) as string | Buffer)
     } catch (error) {
       return respond(...encodeFailure(options.failures, error))
@@ -117,6 +118,10 @@ export function batchRoute(app: Routes, dispatcher: Dispatcher, options: BatchOp
     },
   )
 }
+
+/** Stateless services may need no token or no majority, which a batch does. Only the cluster time is an exception. */
+const isBatchable = ({ newest, service }: Target): boolean =>
+  newest.kind !== 'watches' && (service.versions[0].machine !== undefined || newest.admitsAllUsers === true)
 
 function encodeFailure(failures: Failures, error: unknown): [status: number, json: string] {
   const failure = failures.describe(error)

@@ -50,7 +50,7 @@ async function respond(dispatcher: Dispatcher, target: Target, reply: FastifyRep
   const { kind } = target.newest
   const call = readCall(new HttpPeer(reply), request)
   request.isDispatched = true
-  const run = dispatcher.prepare(target, call)
+  const run = dispatcher.prepare(target, call.peer, () => call)
   // Queries that wait share their responses, so they need no backpressure.
   if (kind === 'queries' && !target.waits) {
     await reply.type(call.codec.mediaType).sendRepeatable(run as () => Promise<string | Buffer>)
