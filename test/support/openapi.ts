@@ -113,6 +113,7 @@ const samples: Readonly<Record<string, string>> = {
 const formats: Readonly<Record<string, string>> = {
   'date-time': '2100-01-01T00:00:00Z',
   ipv4: '10.0.0.9',
+  ipv6: 'fd00::9',
   uri: 'http://127.0.0.1:1/',
 }
 

@@ -22,7 +22,7 @@ const requests = {
   'read-key': 'quorate kv get victim',
   'delete-key': 'quorate kv delete victim',
   'take-lock': 'quorate lock run victim -- true',
-  log: 'curl $QUORATE_URL/log',
+  log: 'curl -X POST $QUORATE_URL/queries/admin/log',
   backup: 'curl $QUORATE_URL/backup',
   'remove-host': 'quorate cluster remove 3',
   'create-token': 'quorate token create attacker --role operator',

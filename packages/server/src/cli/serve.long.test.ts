@@ -61,7 +61,7 @@ test('--dev runs three nodes without Corosync, and answers waiting clients when 
   child.kill('SIGTERM')
   // A second signal must not interrupt the shutdown: npm, timeout(1) and a terminal may each send one.
   child.kill('SIGTERM')
-  equal(await (await waits).json(), { value: 0 })
+  equal(await (await waits).json(), { result: { value: 0 } })
   equal(await exit, [0, null])
 })
 

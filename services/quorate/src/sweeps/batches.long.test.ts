@@ -58,8 +58,7 @@ async function openGroup() {
     async countRequests(): Promise<string[]> {
       const metrics = await nodes.node(1).service.metrics.metrics()
       return [
-        ...(metrics.match(/^quorate_request_duration_seconds_count.*route="\/(commands|queries).*/gm) ??
-          []),
+        ...(metrics.match(/^quorate_request_duration_seconds_count.*route="\/(commands|queries).*/gm) ?? []),
       ]
     },
     [Symbol.asyncDispose]: () => nodes.close(),
