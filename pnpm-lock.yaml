@@ -313,6 +313,10 @@ importers:
       reflect-metadata:
         specifier: 0.2.2
         version: 0.2.2
+    devDependencies:
+      esbuild:
+        specifier: 0.28.2
+        version: 0.28.2
       zod:
         specifier: 4.6.7
         version: 4.6.7
@@ -364,6 +368,7 @@ importers:
       prom-client:
         specifier: 15.1.3
         version: 15.1.3
+    devDependencies:
       zod:
         specifier: 4.6.7
         version: 4.6.7
@@ -388,6 +393,7 @@ importers:
       prom-client:
         specifier: 15.1.3
         version: 15.1.3
+    devDependencies:
       zod:
         specifier: 4.6.7
         version: 4.6.7
@@ -439,6 +445,7 @@ importers:
       yaml:
         specifier: 2.9.1
         version: 2.9.1
+    devDependencies:
       zod:
         specifier: 4.6.7
         version: 4.6.7
@@ -466,6 +473,7 @@ importers:
       protobufjs:
         specifier: 7.6.6
         version: 7.6.6
+    devDependencies:
       zod:
         specifier: 4.6.7
         version: 4.6.7

@@ -8,6 +8,7 @@ import { bootstrap, root } from './bootstrap.mjs'
 
 const programs = {
   start: 'services/quorate/start/main.ts',
+  create: 'scripts/create.ts',
   test: 'scripts/test.ts',
   check: 'scripts/check.ts',
   coverage: 'scripts/coverage.ts',

@@ -6,7 +6,7 @@ import { root } from '../root.ts'
 
 /** Folders in the order in which their tests start. `test` is first: while its tests wait for daemons, others run. */
 const folders = ['test', 'scripts', 'examples', 'services', 'packages', 'bench']
-const notSearched = new Set(['node_modules', 'dist', 'fixtures'])
+const notSearched = new Set(['node_modules', 'dist', 'fixtures', 'template'])
 
 function testsBelow(folder: string): string[] {
   return readdirSync(folder, { withFileTypes: true }).flatMap((entry) => {

@@ -35,15 +35,11 @@ await serve(defineService({ machine, commands: { add: 'client' } }))
 /** Returns the path of the bundle, which is alone in its folder. */
 async function bundle(): Promise<string> {
   const readme = readFileSync(join(root, 'packages/server/README.md'), 'utf8')
-  const [command] = /^npx esbuild [^`]*/m.exec(readme) ?? []
+  const [command] = /^npx quorate-build [^`]*/m.exec(readme) ?? []
   ok(command, 'the README has the command')
   const { workspace, tarballs } = await packCopy()
   const project = temporaryFolder('project')
   await install(tarballs, project, workspace)
-  symlinkSync(
-    realpathSync(join(root, 'node_modules/esbuild/bin/esbuild')),
-    join(project, 'node_modules/.bin/esbuild'),
-  )
   symlinkSync(realpathSync(join(root, 'node_modules/zod')), join(project, 'node_modules/zod'))
   writeFileSync(join(project, 'main.ts'), service)
   await run('sh', ['-ec', command], project)

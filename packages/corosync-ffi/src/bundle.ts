@@ -1,7 +1,4 @@
-// Lets an application run as a single file. esbuild puts this module in front of the application:
-//
-//   esbuild … --format=esm --loader:.node=binary --inject:@quorate/corosync-ffi/bundle
-//
+// Lets an application run as a single file. `quorate-build` puts this module in front of the application.
 // The bundle then contains koffi's native addon. The rest of koffi only searches for this addon, and is left out.
 
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
@@ -23,7 +20,7 @@ function addonBytes(): Uint8Array {
     if (host === 'linux-x64') return require('@koromix/koffi-linux-x64/linux_x64/koffi.node')
     if (host === 'linux-arm64') return require('@koromix/koffi-linux-arm64/linux_arm64/koffi.node')
   } catch (cause) {
-    const advice = 'Install the packages and bundle the application on such a system'
+    const advice = 'Bundle the application with quorate-build'
     throw new Error(`This bundle has no native code for ${host}. ${advice}`, { cause })
   }
   throw new Error(

@@ -26,11 +26,11 @@ export async function install(tarballs: readonly string[], folder: string, works
 }
 
 function linkDependencies(manifest: Manifest, target: string, workspace: string): void {
-  const { name, dependencies = {}, optionalDependencies = {} } = manifest
+  const { name, dependencies = {}, peerDependencies = {}, optionalDependencies = {} } = manifest
   const folder = packageFolders.find((path) => basename(path) === basename(name)) ?? ''
   const pathOf = (dependency: string): string => join(workspace, folder, 'node_modules', dependency)
   const optional = Object.keys(optionalDependencies).filter((each) => existsSync(pathOf(each)))
-  for (const dependency of [...Object.keys(dependencies), ...optional])
+  for (const dependency of [...Object.keys({ ...dependencies, ...peerDependencies }), ...optional])
     if (!dependency.startsWith('@quorate/'))
       link(realpathSync(pathOf(dependency)), join(target, 'node_modules', dependency))
 }

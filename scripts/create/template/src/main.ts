@@ -1,0 +1,4 @@
+import { serve } from '@quorate/server'
+import { service } from './service.ts'
+
+await serve(service, { port: 8080 })
