@@ -1,7 +1,6 @@
 // The reference of the command line: the help of each command of `quorate`.
 
-import type { AnyCommand } from '@quorate/server/command-line'
-import type { Io } from '../../services/quorate/src/io.ts'
+import type { AnyCommand, Io } from '@quorate/server/command-line'
 import { createQuorate } from '../../services/quorate/src/program.ts'
 
 /** The options that most commands share. The page has them once. */

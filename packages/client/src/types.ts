@@ -1413,7 +1413,7 @@ export interface Setting {
    */
   readonly value: SettingValue | null
   /**
-   * Origin of the value. `command`: `quorate config set`, the web page, or an application. `file`:
+   * Origin of the value. `command`: `config set` of the CLI, the web page, or an application. `file`:
    * corosync.conf. `map`: Corosync's map, for example by `corosync-cmapctl`. A setting of one node is always
    * `default` or `map`, because the map keeps no origins.
    */

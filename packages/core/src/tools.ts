@@ -6,11 +6,13 @@ export { listIndexes } from './machine/tables/table.ts'
 export { seekEntries } from './machine/tables/table-cursors.ts'
 export { type Ballot, describeBallot } from './model/ballot.ts'
 export {
+  checkUpgrade,
   endOf,
   type NewGroup,
   type NewGroupOptions,
   newGroup,
   type StateAt,
   stateAtEnd,
+  type UpgradeCheck,
   upTo,
 } from './replica/offline-tools.ts'

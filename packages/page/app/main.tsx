@@ -252,8 +252,8 @@ function TokenForm({ reason }: { readonly reason: string }): JSX.Element {
         Continue
       </button>
       <p class="hint">
-        Or run <code>quorate page</code> as root on a host of the group, and open the link that it prints.
-        This browser tab keeps the token until you close the tab.
+        Or run the command <code>page</code> of this service's CLI as root on a host of the group, and open
+        the link that it prints. This browser tab keeps the token until you close the tab.
       </p>
     </form>
   )

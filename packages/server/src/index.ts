@@ -7,7 +7,7 @@ export type { Authenticate, User } from './access/users.ts'
 // The modules with an empty export add fields to other types, which the published declarations would otherwise lack.
 export type {} from './adapters/http/access.ts'
 export type {} from './adapters/http/hand-written.ts'
-export { type ServiceCli, serve, serveCommand } from './cli/serve.ts'
+export { type ServiceCli, serve } from './cli/serve.ts'
 export { RequestError } from './errors.ts'
 export { DevGroup, type DevOptions } from './node/dev-group.ts'
 export { type NodeOptions, type OpenNode, openNode } from './node/node.ts'

@@ -6,6 +6,7 @@
 
 import { homedir } from 'node:os'
 import { type ClientOptions, JobClient, LockClient, StoreClient } from '@quorate/client'
+import type { Io } from '@quorate/server/command-line'
 import {
   type AnyCommand,
   Argument,
@@ -15,10 +16,8 @@ import {
   type Option,
 } from '@quorate/server/command-line'
 import { readNodeOptions } from '@quorate/server/command-line/nodes'
-import { findCommand, listSettings } from '@quorate/server/commands'
+import { findCommand, GroupClient, listSettings } from '@quorate/server/commands'
 import { addConnectionOptions, collect } from './connection.ts'
-import type { Io } from './io.ts'
-import { GroupClient } from './status.ts'
 
 /**
  * Each script passes the words up to the cursor to `quorate complete`. Without candidates, the shell offers files.

@@ -133,6 +133,7 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
     'quorate replay /var/lib/quorate --to 100',
     'quorate replay /var/lib/stock --machine machine.ts',
   ],
+  'quorate check': ['quorate check /var/backups/quorate.backup'],
   'quorate backup': [
     'quorate backup /var/backups/quorate.backup',
     'quorate backup /var/backups/quorate.backup --storage /var/lib/quorate --to 100',

@@ -3,7 +3,7 @@
 import { spawn } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { DevGroup } from '@quorate/server'
-import type { Io } from './io.ts'
+import type { Io } from '@quorate/server/command-line'
 import { run } from './program.ts'
 import { type Services, service } from './serve.ts'
 

@@ -1,11 +1,12 @@
 import { jobService } from '@quorate/jobs'
 import { lockHolder, lockService, locks } from '@quorate/locks'
-import { combineServices, serveCommand } from '@quorate/server'
+import { combineServices } from '@quorate/server'
 import type { Command } from '@quorate/server/command-line'
+import { serveCommand } from '@quorate/server/internal'
 import { storeService } from '@quorate/store'
 import { clusterService } from './cluster/service.ts'
-import { defaultPort } from './connection.ts'
 import { addJobOptions, type JobOptions, runnerOptions } from './job/serve-options.ts'
+import { defaultPort } from './port.ts'
 import { version } from './version.ts'
 
 interface ServeOptions extends JobOptions {

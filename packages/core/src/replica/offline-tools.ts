@@ -2,19 +2,24 @@
 
 import { failOnProblem, nodeListProblem } from '../check-options.ts'
 import { random53 } from '../digest.ts'
-import { badOption, QuorateError } from '../errors.ts'
+import { badOption, messageOf, QuorateError } from '../errors.ts'
 import type { Machine } from '../machine/define-machine.ts'
 import { ReplicatedState } from '../machine/replicated-state.ts'
 import type { GroupMember } from '../machine/sessions.ts'
+import { checkNames } from '../machine/versions.ts'
 import { type Ballot, noBallot } from '../model/ballot.ts'
 import type { Index, Position } from '../model/entry.ts'
 import { checkGroupName, type QuorumPolicy, type VoterSet } from '../model/group.ts'
 import type { StoreId } from '../model/identity.ts'
+import type { StoredDigest } from '../model/storage-record.ts'
 import type { Versions } from '../model/versions.ts'
 import type { StorageOwner, StorageRecord, Stored } from '../ports/storage.ts'
 import { replay } from './apply.ts'
+import { historyChanged } from './call-errors.ts'
 import { systemClock } from './clock.ts'
-import { loadSnapshot } from './stored-state.ts'
+import type { LoadedState } from './loop.ts'
+import type { CompleteOptions } from './options.ts'
+import { checkStoredVersions, loadSnapshot } from './stored-state.ts'
 
 /** The replicated state at an index of the log. */
 export interface StateAt {
@@ -38,12 +43,7 @@ export interface StateAt {
  * @throws the signal's reason
  */
 export async function stateAtEnd(machine: Machine, stored: Stored, signal?: AbortSignal): Promise<StateAt> {
-  const { owner } = stored
-  if (machine.name !== owner.machine)
-    throw new QuorateError(
-      'WrongMachine',
-      `The stored data belongs to the machine '${owner.machine}', not to '${machine.name}'. Pass the machine that wrote this data`,
-    )
+  checkMachineName(machine, stored)
   const found = await loadSnapshot(stored)
   const commit = found.start.index + found.entries.length
   const whole = { ...found, record: { ...found.record, commit } }
@@ -56,6 +56,74 @@ export async function stateAtEnd(machine: Machine, stored: Stored, signal?: Abor
   const { index, timeMs, members } = replicated
   const versions = { protocol: replicated.versions.protocol, machine: replicated.versions.machine }
   return { index, state: replicated.state, digest: replicated.digest(), timeMs, versions, members }
+}
+
+function checkMachineName(machine: Machine, { owner }: Stored): void {
+  if (machine.name !== owner.machine)
+    throw new QuorateError(
+      'WrongMachine',
+      `The stored data belongs to the machine '${owner.machine}', not to '${machine.name}'. Pass the machine that wrote this data`,
+    )
+}
+
+type ReplayOptions = Pick<CompleteOptions, 'machine' | 'clock'> &
+  Partial<Pick<CompleteOptions, 'guard' | 'history' | 'signal' | 'acceptHistory'>>
+
+/** Does with stored data what a replica does when it opens: checks it, applies the committed entries, and tries to migrate. */
+export async function replayStored(
+  stored: Stored,
+  { machine, clock, signal, acceptHistory, ...options }: ReplayOptions,
+): Promise<LoadedState & Required<Pick<LoadedState, 'replayed' | 'migrationFailure'>>> {
+  const found = await loadSnapshot(stored)
+  checkStoredVersions(found, machine)
+  const replayed = await replay(new ReplicatedState(machine, options), found, clock, signal)
+  const { replicated, changedAt } = replayed
+  // The last VIEW entry may be in the snapshot.
+  checkNames(machine, replicated.versions)
+  if (changedAt !== null && changedAt !== acceptHistory)
+    throw historyChanged(replicated.versions, stored.record.digest as StoredDigest)
+  // This trial delays no other replica. It reveals a faulty `migrate` on the first node of a rolling upgrade.
+  return { ...found, replayed, migrationFailure: replicated.tryMigration().failure }
+}
+
+/** Result of {@link checkUpgrade}. */
+export interface UpgradeCheck {
+  /** Last committed entry of the data. */
+  readonly index: Index
+  /** Number of entries that were applied again. The others were part of a snapshot. */
+  readonly replayed: number
+  /** Version of the machine in the data. */
+  readonly from: number
+  /** Version after the migration. */
+  readonly to: number
+}
+
+/**
+ * Checks that a replica with this machine could open the stored data, and migrate it to its version. Changes nothing.
+ *
+ * @throws {QuorateError} `WrongMachine`; `MachineFailed`: `migrate` fails; or as `openReplica` would for this data
+ * @throws the signal's reason
+ */
+export async function checkUpgrade(
+  machine: Machine,
+  stored: Stored,
+  signal?: AbortSignal,
+): Promise<UpgradeCheck> {
+  checkMachineName(machine, stored)
+  const { replayed, migrationFailure } = await replayStored(stored, { machine, clock: systemClock, signal })
+  const { index, versions } = replayed.replicated
+  if (migrationFailure !== null)
+    throw new QuorateError(
+      'MachineFailed',
+      `The migration from version ${versions.machine} to ${machine.version} fails: ${messageOf(migrationFailure.error)}. Fix migrate`,
+      { cause: migrationFailure.error },
+    )
+  return {
+    index,
+    replayed: index - (stored.snapshot?.index ?? 0),
+    from: versions.machine,
+    to: machine.version,
+  }
 }
 
 /**

@@ -4,20 +4,16 @@
 import { QuorateError } from '../errors.ts'
 import type { Machine } from '../machine/define-machine.ts'
 import { MachineView } from '../machine/machine-view.ts'
-import { ReplicatedState } from '../machine/replicated-state.ts'
-import { checkNames } from '../machine/versions.ts'
-import type { StoredDigest } from '../model/storage-record.ts'
 import type { Storage } from '../ports/storage.ts'
 import type { Channel, DirectEvent, FailureDetection, TransportEvent } from '../ports/transport.ts'
-import { replay } from './apply.ts'
-import { historyChanged } from './call-errors.ts'
 import { onAbort } from './call-options.ts'
 import { policyAdvice } from './describe.ts'
 import type { LoopStorage } from './loop.ts'
+import { replayStored } from './offline-tools.ts'
 import { type CompleteOptions, checkOptions, completeOptions, fail, type ReplicaOptions } from './options.ts'
 import { Replica } from './replica.ts'
 import { ReplicaRuntime, type RuntimeOptions } from './runtime.ts'
-import { checkOwner, checkStoredVersions, loadSnapshot, logAfterSnapshot, withOwner } from './stored-state.ts'
+import { checkOwner, logAfterSnapshot, withOwner } from './stored-state.ts'
 import { openingAborted, takeVote } from './vote-lock.ts'
 
 /**
@@ -74,29 +70,17 @@ function takeStorage(storage: Storage | undefined): void {
   takenStorages.add(storage)
 }
 
-async function openStorage(
-  storage: Storage,
-  { group, machine, guard, history, clock, signal, acceptHistory }: CompleteOptions,
-  nodeid: number,
-): Promise<LoopStorage> {
+async function openStorage(storage: Storage, options: CompleteOptions, nodeid: number): Promise<LoopStorage> {
+  const { group, machine, signal } = options
   const owner = { group, nodeid, machine: machine.name }
   const stored = await storage.load()
   if (stored === null) return withOwner(storage, null, owner)
   checkOwner(stored, owner)
-  const found = await loadSnapshot(stored)
-  checkStoredVersions(found, machine)
-  const replaying = replay(new ReplicatedState(machine, { guard, history }), found, clock, signal)
-  const replayed = await unlessAborted(signal, 'while the stored log was applied', replaying)
-  const { replicated, changedAt } = replayed
-  // The last VIEW entry may be in the snapshot.
-  checkNames(machine, replicated.versions)
-  if (changedAt !== null && changedAt !== acceptHistory)
-    throw historyChanged(replicated.versions, stored.record.digest as StoredDigest)
-  // This trial delays no other replica. It reveals a faulty `migrate` on the first node of a rolling upgrade.
-  const { failure } = replicated.tryMigration()
+  const replaying = replayStored(stored, options)
+  const loaded = await unlessAborted(signal, 'while the stored log was applied', replaying)
   // A joiner that replayed entries from before the snapshot would compute yet another history.
-  const log = changedAt === null ? {} : logAfterSnapshot(stored)
-  return withOwner(storage, { ...found, ...log, replayed, migrationFailure: failure }, owner)
+  const log = loaded.replayed.changedAt === null ? {} : logAfterSnapshot(stored)
+  return withOwner(storage, { ...loaded, ...log }, owner)
 }
 
 type BeforeJoin = Omit<RuntimeOptions, 'channel' | 'failureDetection'>

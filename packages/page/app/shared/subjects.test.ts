@@ -74,8 +74,8 @@ test('each kind of event has a link', () => {
 test('the nodes still use each hint that the page rewords', () => {
   for (const [shell] of shellHints)
     ok(
-      sources.some((text) => text.includes(shell)),
-      shell,
+      sources.some((text) => shell.test(text)),
+      shell.source,
     )
 })
 

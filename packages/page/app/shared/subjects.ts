@@ -74,11 +74,11 @@ export function findEventSubjects(
 }
 
 /** The nodes word their hints for the CLI. These are the commands whose work the page can do. */
-export const shellHints: readonly (readonly [shell: string, page: string])[] = [
-  ['output with "quorate job logs"', 'output'],
-  ['with "quorate job history"', 'in its history'],
-  ['Run "quorate node resume NODE"', 'Resume a node'],
-  ['until "quorate node resume"', 'until it is resumed'],
+export const shellHints: readonly (readonly [shell: RegExp, page: string])[] = [
+  [/output with "quorate job logs"/, 'output'],
+  [/with "quorate job history"/, 'in its history'],
+  [/Run "\S+ node resume NODE"/, 'Resume a node'],
+  [/until "\S+ node resume"/, 'until it is resumed'],
 ]
 
 export const rewordHints = (message: string): string =>

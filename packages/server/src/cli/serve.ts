@@ -15,15 +15,18 @@ import { drainBeforeStop } from '../admin/members/drains.ts'
 import { watchDisk } from '../admin/status/disk.ts'
 import { type NodeOptions, openNode } from '../node/node.ts'
 import { limitGarbage } from '../overload/garbage.ts'
+import { cliName, setCliName } from '../service/cli-name.ts'
 import type { Service } from '../service/define-service.ts'
 import { duration } from './command-line/duration.ts'
 import {
   CliError,
   type Command,
   createCli,
-  main,
   Option,
+  openProcessIo,
   readEnvironment,
+  runWithIo,
+  sameSignalMs,
   UsageError,
   wholeNumber,
 } from './command-line/index.ts'
@@ -98,18 +101,33 @@ interface Options extends DevOption {
  */
 export function serve<M extends Machine>(
   service: Service<M>,
-  program: Partial<Pick<ServiceCli<M>, 'name' | 'description' | 'port' | 'group' | 'configPrefix'>> = {},
+  program?: Partial<Omit<ServiceCli<M>, 'service' | 'addOptions'>>,
+): Promise<void>
+/**
+ * Runs the binary of a service that has its own options. `program.service` is first called with their defaults, to list
+ * the operations for the verbs.
+ */
+export function serve<M extends Machine, Own>(program: ServiceCli<M, Own>): Promise<void>
+export async function serve(
+  given: Service | ServiceCli<Machine>,
+  options: Partial<ServiceCli<Machine>> = {},
 ): Promise<void> {
-  const { name = service.machine.name, port = 8080, description = `The service ${name}.` } = program
-  const command = serveCommand({ service: () => service, ...program, name, port, description })
-  addVerbs(command, service, { port, group: program.group ?? name })
-  return main(command)
+  const program = 'machine' in given ? addDefaults(given, options) : given
+  const { name, port, group = name } = program
+  setCliName(name)
+  const { io, catchSignals, setExitCode } = openProcessIo()
+  // A node has its own signal handlers.
+  const cli = serveCommand(program).hook('preSubcommand', catchSignals)
+  addVerbs(cli, program.service({ ...cli.opts(), port }), { port, group }, io)
+  setExitCode(await runWithIo(cli, process.argv.slice(2), io))
 }
 
-/**
- * Creates a command that runs a node, with all its options. Use it instead of `serve` if the service has its own
- * options, or is part of a larger application. Run it with `main`.
- */
+function addDefaults(service: Service, program: Partial<ServiceCli<Machine>>): ServiceCli<Machine> {
+  const { name = service.machine.name, port = 8080, description = `The service ${name}.` } = program
+  return { ...program, service: () => service, name, port, description }
+}
+
+/** Creates a command that only runs a node, for a larger CLI. */
 export function serveCommand<M extends Machine, Own = object>(program: ServiceCli<M, Own>): Command {
   const cli = createCli(
     program.name,
@@ -144,7 +162,7 @@ export function serveCommand<M extends Machine, Own = object>(program: ServiceCl
       cli
         .createOption(
           '--policy <policy>',
-          'how the group determines its quorum (default: majority). Only a restore changes it later. votequorum lets one of two nodes continue after "quorate fenced", and needs --storage',
+          `how the group determines its quorum (default: majority). Only a restore changes it later. votequorum lets one of two nodes continue after "${cliName()} fenced", and needs --storage`,
         )
         .choices(['majority', 'votequorum'] as const),
     )
@@ -363,9 +381,6 @@ function reload({ tls }: Files, log: Logger): void {
     log.error((error as Error).message)
   }
 }
-
-/** A signal that follows another one within this time, in milliseconds, counts as a copy of it. */
-const sameSignalMs = 500
 
 /**
  * Returns an `AbortSignal` that fires at the first SIGTERM or SIGINT. Later signals have no effect: npm, timeout(1) and

@@ -1,7 +1,7 @@
 // The verbs of a service's CLI. `call` and `watch` read and write plain JSON.
 
-import { ServiceError, ServiceRejection } from '@quorate/client'
-import { Nodes, plainJson, ServiceCalls } from '@quorate/client/base'
+import { ServiceRejection } from '@quorate/client'
+import { plainJson, ServiceCalls } from '@quorate/client/base'
 import { listTargets } from '../dispatch/services.ts'
 import type { Service } from '../service/define-service.ts'
 import { listPrefixKinds } from '../service/define-service.ts'
@@ -11,20 +11,11 @@ import {
   Argument,
   CliError,
   type Command,
-  closedPipeCode,
-  formatFor,
-  openStdout,
-  print,
+  type Io,
   UsageError,
 } from './command-line/index.ts'
-import {
-  addNodeOptions,
-  explainUnauthorized,
-  explainUnavailable,
-  findOwnNode,
-  readNodeOptions,
-} from './command-line/nodes.ts'
-import { accessCommands, addConventions, type Shell, statusCommand } from './commands/index.ts'
+import { addConventions, createShell, operatorCommands } from './commands/index.ts'
+import type { Shell } from './commands/shell.ts'
 
 /** Exit code if the machine has rejected a command. */
 const rejected = 3
@@ -35,9 +26,16 @@ interface VerbOptions {
   readonly group: string
 }
 
-export function addVerbs(cli: Command, service: Service, { port, group }: VerbOptions): void {
-  const addConnectionOptions = (command: AnyCommand): void =>
-    addNodeOptions(command, findOwnNode(group, port))
+export function addVerbs(cli: Command, service: Service, { port, group }: VerbOptions, io: Io): void {
+  const info = {
+    name: cli.name(),
+    group,
+    port,
+    prefixKinds: listPrefixKinds(service),
+    startHint: `"${cli.name()} --dev" starts three nodes for a trial`,
+    loadMachine: async () => ({ machine: service.machine }),
+  }
+  const shell = createShell(info, io)
   const targets = service.mounts.flatMap(listTargets)
   const names = (kind: Kind): string[] =>
     targets.filter(({ key }) => key.startsWith(kind)).map(({ name }) => name)
@@ -47,7 +45,7 @@ export function addVerbs(cli: Command, service: Service, { port, group }: VerbOp
       .description(description)
       .addArgument(new Argument('<name>').choices(choices))
       .argument('[input]', `the input as JSON, such as '{"size": 5}' or '"text"'`)
-    addConnectionOptions(command)
+    shell.addConnectionOptions(command)
     return command
   }
   addVerb('call', 'submit a command or ask a query, and print the result as JSON', [
@@ -63,26 +61,18 @@ export function addVerbs(cli: Command, service: Service, { port, group }: VerbOp
       `\nExit codes: 0 done, 2 wrong arguments or input, ${rejected} rejected by the service, 1 other errors.`,
     )
     .action((name, input, { idempotencyKey }, command) =>
-      printEach(command, async function* (calls) {
+      printEach(command, shell, async function* (calls) {
         const given = parseInput(input)
         const isCommand = names('commands').includes(name)
         yield await (isCommand ? calls.submit(name, given, { idempotencyKey }) : calls.query(name, given))
       }),
     )
-  const onStartOver = (): void => void print(process.stderr, 'Changes were missed. The watch starts over\n')
+  const onStartOver = (): void => io.problem('Changes were missed. The watch starts over')
   addVerb('watch', 'print the current state and then each change, as lines of JSON', names('watches')).action(
     (name, input, _, command) =>
-      printEach(command, (calls) => calls.watch(name, parseInput(input), { onStartOver })),
+      printEach(command, shell, (calls) => calls.watch(name, parseInput(input), { onStartOver })),
   )
-  const shell: Shell = {
-    prefixKinds: listPrefixKinds(service),
-    addConnectionOptions,
-    withNodes,
-    out: printLine,
-    problem: (line) => void print(process.stderr, `${line}\n`),
-  }
-  statusCommand(cli, shell)
-  accessCommands(cli, shell)
+  operatorCommands(cli, shell)
   addConventions(cli, service.build)
 }
 
@@ -96,46 +86,19 @@ function parseInput(text: string | undefined): unknown {
   }
 }
 
-/** Resolves only when the line is written, so that a failure sets the exit code. */
-function printLine(line: string): Promise<void> {
-  const stdout = openStdout()
-  return new Promise((resolve, reject) => {
-    stdout.once('error', reject).write(formatFor(stdout, `${line}\n`), (error) => {
-      if (error) return reject(error)
-      stdout.off('error', reject)
-      resolve()
-    })
-  })
-}
-
 function printEach(
   command: AnyCommand,
+  shell: Shell,
   results: (calls: ServiceCalls) => AsyncIterable<unknown>,
 ): Promise<void> {
-  return withNodes(command, async (nodes) => {
-    for await (const result of results(new ServiceCalls(nodes, undefined, { codec: plainJson })))
-      if (result !== undefined) await printLine(JSON.stringify(result))
+  return shell.withNodes(command, async (nodes) => {
+    try {
+      for await (const result of results(new ServiceCalls(nodes, undefined, { codec: plainJson })))
+        if (result !== undefined) await shell.out(JSON.stringify(result))
+    } catch (error) {
+      if (!(error instanceof ServiceRejection)) throw error
+      const { code, message } = error
+      throw new CliError(rejected, code === message ? code : `${code}: ${message}`)
+    }
   })
-}
-
-async function withNodes(command: AnyCommand, use: (nodes: Nodes) => Promise<void>): Promise<void> {
-  const { urls, ...options } = readNodeOptions(command)
-  const nodes = new Nodes(urls, { ...options, onWait: (line) => void print(process.stderr, `${line}\n`) })
-  try {
-    await use(nodes)
-  } catch (error) {
-    throw (error as NodeJS.ErrnoException).code === 'EPIPE' ? new CliError(closedPipeCode) : explain(error)
-  } finally {
-    nodes.close()
-  }
-}
-
-function explain(error: unknown): unknown {
-  if (!(error instanceof ServiceError)) return error
-  const { code, message } = error
-  if (error instanceof ServiceRejection)
-    return new CliError(rejected, code === message ? code : `${code}: ${message}`)
-  if (code === 'bad-request') return new UsageError(message)
-  if (code === 'unauthorized') return new Error(explainUnauthorized(message))
-  return code === 'unavailable' ? new Error(explainUnavailable(error)) : error
 }

@@ -150,12 +150,12 @@ const memoryFull = { status: 507, code: 'memory-full' }
 const httpCode = (code: QuorateErrorCode): string => code.replace(/(?<=.)[A-Z]/g, '-$&').toLowerCase()
 
 const unknown =
-  'The group did not respond in time. The request may have been applied, or may be applied later. If it has an Idempotency-Key, send it again. Otherwise, check its effect first'
+  'The group did not respond in time. The request may have been applied, or may be applied later. Check its effect before you repeat it, unless you repeat it with the same idempotency key'
 
 /** Messages for HTTP clients. The errors' own messages are for programmers. */
 const hints: { readonly [Code in QuorateErrorCode]?: string } = {
   NoQuorum:
-    'This node has no majority, so it cannot respond. Ask another node, or add ?stale=true to read the last state of this one',
+    'This node has no majority, so it cannot respond. Ask another node, or wait until enough nodes are back',
   DeadlineExceeded:
     'This node was too slow, and nothing was done. Send the request again, or ask another node',
   Closed: 'This node is shutting down. Ask another node',

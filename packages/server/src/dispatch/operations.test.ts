@@ -7,9 +7,6 @@ import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
 import { z } from 'zod'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
-import { runCli } from '../cli/command-line/index.ts'
-import { serveCommand } from '../cli/serve.ts'
-import { addVerbs } from '../cli/verbs.ts'
 import { patientLimits } from '../counter.test-support.ts'
 import { DevGroup, defineService, operationsOf, pageFields, pageOf } from '../index.ts'
 import { pageLengthMax } from '../service/pages.ts'
@@ -395,30 +392,6 @@ test('concurrency limits the effects that each node performs', async ({ client, 
   deliveries.mayFinish = true
   is(started, 6)
   await eventually(() => deliveries.started === 10)
-})
-
-test("the CLI of a user's service has the command status", async ({ group }) => {
-  await eventually(() => group.node(1).service.status.standing.ok)
-  const cli = serveCommand({
-    service: () => service,
-    name: 'mail',
-    port: 8080,
-    description: 'Delivers letters.',
-  })
-  addVerbs(cli, service, { port: 8080, group: 'mail' })
-  const { write } = process.stdout
-  let output = ''
-  process.stdout.write = (text: string | Uint8Array, done?: unknown) => {
-    if (typeof done === 'function') process.nextTick(done)
-    output += text
-    return true
-  }
-  try {
-    is(await runCli(cli, ['status', '--url', group.url(1)]), 0)
-  } finally {
-    process.stdout.write = write
-  }
-  match(output, /NODE +STATE.*\n3 +ready/s)
 })
 
 test('a watch with resume continues at another node, without a gap or a repetition', async ({

@@ -109,7 +109,7 @@ export class Damage extends Error {
 
 const tooShort = 'it ends too early, like a copy that was interrupted'
 const changed = 'its content has changed (SHA-256)'
-const chooseAnother = 'Choose a file that was written by `quorate backup` or `backUp`'
+const chooseAnother = 'Choose a file that was written by the command `backup`, or by `backUp`'
 
 async function checkPrefix(handle: FileHandle, size: number): Promise<void> {
   const found = await new FileCursor(handle, 0, size).take(Math.min(size, prefix.length))

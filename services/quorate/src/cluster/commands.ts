@@ -4,6 +4,7 @@ import { isIPv6 } from 'node:net'
 import type { JoinTokenInfo } from '@quorate/client'
 import { JobClient, ServiceError } from '@quorate/client'
 import { pause } from '@quorate/client/base'
+import type { Io } from '@quorate/server/command-line'
 import {
   CliError,
   type Command,
@@ -13,11 +14,16 @@ import {
   UsageError,
 } from '@quorate/server/command-line'
 import { readGivenFile } from '@quorate/server/command-line/nodes'
-import { addConnectionOptions, defaultPort, forShell, unlessAborted, withClient } from '../connection.ts'
-import type { Io } from '../io.ts'
-import { describeTolerance } from '../members.ts'
-import { findNode } from '../node.ts'
-import { GroupClient } from '../status.ts'
+import {
+  describeTolerance,
+  findNode,
+  forShell,
+  noteInterruption,
+  unlessAborted,
+} from '@quorate/server/commands'
+import { addConnectionOptions, quorate, withClient } from '../connection.ts'
+import { defaultPort } from '../port.ts'
+import { ClusterClient } from './client.ts'
 import { hostPaths, leavingMs, totemSettings } from './conf.ts'
 import { readOwnClusterId } from './host.ts'
 import { type JoinToken, parseToken } from './invitation.ts'
@@ -71,7 +77,9 @@ export function clusterCommands(cli: Command, io: Io): void {
     .addHelpText('after', notes)
 
   const report = async (json: boolean | undefined, work: () => Promise<Outcome>): Promise<void> => {
-    const outcome = await unlessAborted(io.signal, work).catch((error) => Promise.reject(forShell(error)))
+    const outcome = await unlessAborted(io.signal, work).catch((error) =>
+      Promise.reject(forShell(error, quorate)),
+    )
     await io.out(json ? JSON.stringify(outcome) : describeOutcome(outcome))
   }
 
@@ -117,7 +125,7 @@ export function clusterCommands(cli: Command, io: Io): void {
       .description('list the valid join tokens of all hosts')
       .option('--json', 'print the tokens as JSON')
       .action(({ json }, self) =>
-        withClient(GroupClient, self, io, async (client) => {
+        withClient(ClusterClient, self, io, async (client) => {
           const all = await client.cluster.query.tokens().catch(adviseUnmanaged)
           if (json) await io.out(JSON.stringify(all))
           else if (all.length > 0) await io.out(formatTokens(all))
@@ -132,7 +140,7 @@ export function clusterCommands(cli: Command, io: Io): void {
       .description('revoke a join token of any host; a host that has joined with it stays')
       .argument('<id>', 'id from "cluster token ls"', parseTokenId)
       .action((id, _, self) =>
-        withClient(GroupClient, self, io, async (client) => {
+        withClient(ClusterClient, self, io, async (client) => {
           await client.cluster.submit.revokeToken({ id }).catch(adviseUnmanaged)
           await io.out(`Revoked the join token ${id}`)
         }),
@@ -154,7 +162,7 @@ export function clusterCommands(cli: Command, io: Io): void {
       .option('--json', 'print the result as JSON')
       .addHelpText('after', removeNotes)
       .action((given, { killJobs = false, json }, self) =>
-        withClient(GroupClient, self, io, async (client) => {
+        withClient(ClusterClient, self, io, async (client) => {
           const node = await findNode(client, given)
           const { voters } = await remove(client, node, killJobs, io)
           await io.out(
@@ -223,12 +231,16 @@ function adviseUnmanaged(error: unknown, advice = 'It has no join tokens'): neve
  *
  * @throws {CliError} a host that was reachable has not left
  */
-async function remove(client: GroupClient, nodeid: number, killJobs: boolean, io: Io) {
+async function remove(client: ClusterClient, nodeid: number, killJobs: boolean, io: Io) {
   const before = await client.status()
   const wasPresent = before.nodes.some(({ node, state }) => node === nodeid && state !== 'silent')
   const submit = () =>
     client.cluster.submit.remove({ node: nodeid, killJobs }, { responseTimeoutMs, signal: io.signal })
   const advice = 'Run "quorate members remove", and then delete the host from the node list yourself'
+  using _ = noteInterruption(
+    io,
+    `Node ${nodeid} may stay drained. Repeat this command, or keep a node that is still listed with: quorate node resume ${nodeid}`,
+  )
   const removal = await repeatWhileWaiting(submit, io).catch((error) => adviseUnmanaged(error, advice))
   // The others give up on a host after this time, and drop it from their lists.
   const endMs = wasPresent ? performance.now() + leavingMs - 2 * lookMs : Number.POSITIVE_INFINITY
@@ -251,7 +263,7 @@ async function remove(client: GroupClient, nodeid: number, killJobs: boolean, io
  * @param isOwn whether the client talks to the removed node
  */
 async function findRemovalStep(
-  client: GroupClient,
+  client: ClusterClient,
   nodeid: number,
   isOwn: boolean,
   io: Io,

@@ -11,15 +11,8 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { findDaemon } from '@quorate/corosync-ffi'
 import { CliError, plain, UsageError } from '@quorate/server/command-line'
-import {
-  findClusterId,
-  formatClusterName,
-  hostPaths,
-  nodeNamePattern,
-  readIfExists,
-  replaceFile,
-  sandboxCommand,
-} from './conf.ts'
+import { readIfExists, replaceFile } from '@quorate/server/commands'
+import { findClusterId, formatClusterName, hostPaths, nodeNamePattern, sandboxCommand } from './conf.ts'
 import {
   type Invitation,
   type JoinToken,

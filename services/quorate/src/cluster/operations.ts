@@ -4,9 +4,10 @@ import { createHmac } from 'node:crypto'
 import type { Status } from '@quorate/client'
 import type { Machine } from '@quorate/core'
 import { operationsOf, RequestError, type ServiceNode } from '@quorate/server'
+import { linksMax } from '@quorate/server/commands'
 import { changeVoters, findCa, strict, writeAudit } from '@quorate/server/internal'
 import { z } from 'zod'
-import { type HostPaths, linksMax, nodeNamePattern } from './conf.ts'
+import { type HostPaths, nodeNamePattern } from './conf.ts'
 import { formatTokenId, locateInvitation, readInvitation, sha256 } from './invitation.ts'
 import {
   addClaim,

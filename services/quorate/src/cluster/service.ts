@@ -1,8 +1,9 @@
 // The part of `quorate serve` that `quorate cluster` relies on.
 
+import { readIfExists } from '@quorate/server/commands'
 import type { ServicePart } from '@quorate/server/internal'
 import { defineStatelessService } from '@quorate/server/internal'
-import { findClusterId, hostPaths, readIfExists } from './conf.ts'
+import { findClusterId, hostPaths } from './conf.ts'
 import { type FollowerOptions, followRoster } from './follower.ts'
 import type { ManagedHost } from './operations.ts'
 import { commands, queries } from './operations.ts'

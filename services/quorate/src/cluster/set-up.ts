@@ -7,13 +7,23 @@ import { get } from 'node:https'
 import { type NodeReport, ServiceError, type Status } from '@quorate/client'
 import { longWaitMs, pause, resultOf } from '@quorate/client/base'
 import { editNodeList, leaveCluster } from '@quorate/privileged'
+import type { Io } from '@quorate/server/command-line'
 import { CliError, plain } from '@quorate/server/command-line'
-import { announceWait, defaultPort, operatorSocket, withoutRepeats } from '../connection.ts'
-import type { Io } from '../io.ts'
-import { namesOwnRun } from '../node.ts'
-import { findServiceProblem, unresponsive } from '../service-unit.ts'
-import { GroupClient } from '../status.ts'
-import { formatFirstConf, hostPaths, listLinks, listValues, readIfExists, replaceFile } from './conf.ts'
+import {
+  announceWait,
+  findServiceProblem,
+  listLinks,
+  listValues,
+  loadStorageActions,
+  readIfExists,
+  replaceFile,
+  unresponsive,
+  withoutRepeats,
+} from '@quorate/server/commands'
+import { namesOwnRun, operatorSocket } from '../connection.ts'
+import { defaultPort } from '../port.ts'
+import { ClusterClient } from './client.ts'
+import { formatFirstConf, hostPaths } from './conf.ts'
 import {
   checkHost,
   checkUnused,
@@ -102,7 +112,7 @@ async function restoreFirstNode(backup: string, isNew: boolean, io: Io): Promise
   const { storage } = hostPaths
   // Root restores only into its own directories. systemd gives this one back to the service.
   if (existsSync(storage)) chownSync(storage, 0, 0)
-  const { restoreFile } = await import('../storage/actions.ts')
+  const { restoreFile } = await loadStorageActions()
   await restoreFile(backup, storage, { nodeid: 1, voters: [1], policy: 'majority', group: 'quorate' }, io)
   io.problem('Restored the backup, with the policy majority. No jobs run until "quorate cluster resume"')
 }
@@ -127,7 +137,7 @@ export async function join({ url, token, addresses: given, ca }: JoinOptions, io
     )
   const name = readHostName()
   const caPem = await whileWaiting(io, url.origin, fetchCa(url, token))
-  await using inviter = new GroupClient({
+  await using inviter = new ClusterClient({
     urls: [url.origin],
     ca: ca ?? caPem,
     responseTimeoutMs,
@@ -224,13 +234,13 @@ export function sayWaiting(io: Io): (what: string) => void {
   }
 }
 
-const connectLocally = ({ problem }: Io): GroupClient =>
-  new GroupClient({ urls: [`unix:${operatorSocket}`], deadlineMs: 1_000, onWait: withoutRepeats(problem) })
+const connectLocally = ({ problem }: Io): ClusterClient =>
+  new ClusterClient({ urls: [`unix:${operatorSocket}`], deadlineMs: 1_000, onWait: withoutRepeats(problem) })
 
 const findOwn = ({ node, nodes }: Status): NodeReport | undefined => nodes.find((each) => each.node === node)
 
 /** Waits until this host's node is up to date. @throws {CliError} it makes no progress */
-async function untilReady(client: GroupClient, io: Io): Promise<void> {
+async function untilReady(client: ClusterClient, io: Io): Promise<void> {
   let isAnnounced = false
   const [say, sayFromMs] = [withoutRepeats(io.problem), performance.now() + longWaitMs]
   for (let endMs = performance.now() + progressTimeoutMs; ; ) {
@@ -255,7 +265,7 @@ async function untilReady(client: GroupClient, io: Io): Promise<void> {
 
 function explainOutage(status: Status | null): string {
   if (status === null) {
-    const { message, hint } = findServiceProblem() ?? unresponsive
+    const { message, hint } = findServiceProblem('quorate') ?? unresponsive('quorate')
     return `${message}. ${hint}`
   }
   if (status.ring?.nodeids.length === 1)
@@ -264,7 +274,7 @@ function explainOutage(status: Status | null): string {
 }
 
 /** Waits for a moment until this host's node votes, and serves other hosts. */
-async function untilSettled(client: GroupClient, io: Io): Promise<void> {
+async function untilSettled(client: ClusterClient, io: Io): Promise<void> {
   for (const endMs = performance.now() + voteMs; performance.now() < endMs; await pause(lookMs, io.signal)) {
     io.signal.throwIfAborted()
     const status = await client.status()
@@ -274,7 +284,7 @@ async function untilSettled(client: GroupClient, io: Io): Promise<void> {
 }
 
 /** Creates a join token that works at this host. */
-async function invite(client: GroupClient, clusterId: string): Promise<Outcome> {
+async function invite(client: ClusterClient, clusterId: string): Promise<Outcome> {
   const ca: string = resultOf(await client.nodes.ask(() => ({ method: 'GET', path: '/tls/ca' })))
   const status = await client.status()
   const url = findOwn(status)?.url
@@ -290,7 +300,7 @@ async function invite(client: GroupClient, clusterId: string): Promise<Outcome> 
   const [token, expiresAtMs] = [createToken(clusterId, ca), Date.now() + tokenTtlMs]
   await writeInvitation(token, expiresAtMs)
   // The group may be in a round, because this node has just joined.
-  await using patient = new GroupClient({ urls: [client.nodes.current.url], deadlineMs: responseTimeoutMs })
+  await using patient = new ClusterClient({ urls: [client.nodes.current.url], deadlineMs: responseTimeoutMs })
   const { id } = await patient.cluster.submit.createToken({ proof: proveToken(token) })
   return {
     node: status.node,

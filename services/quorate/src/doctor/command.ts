@@ -1,11 +1,12 @@
 // `quorate doctor`: checks this host before and after the set-up. It needs no running service, and changes nothing.
 
 import { resolve } from 'node:path'
+import type { Io } from '@quorate/server/command-line'
 import { CliError, type Command, Option, plain, readEnvironment } from '@quorate/server/command-line'
 import { readNodeOptions } from '@quorate/server/command-line/nodes'
+import { announceWait, unlessAborted } from '@quorate/server/commands'
 import { hostPaths } from '../cluster/conf.ts'
-import { addConnectionOptions, announceWait, unlessAborted } from '../connection.ts'
-import type { Io } from '../io.ts'
+import { addConnectionOptions } from '../connection.ts'
 import { checkSynchronized } from './clocks.ts'
 import { checkCorosync } from './corosync.ts'
 import { checkDisk, checkSharedMemory } from './file-systems.ts'

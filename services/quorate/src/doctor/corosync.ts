@@ -2,14 +2,8 @@
 
 import { existsSync, statSync } from 'node:fs'
 import { CorosyncError, corosyncServices, findDaemon } from '@quorate/corosync-ffi'
-import {
-  findOwnEntry,
-  hostPaths,
-  listValues,
-  readIfExists,
-  readNodeList,
-  sandboxCommand,
-} from '../cluster/conf.ts'
+import { findOwnEntry, listValues, readIfExists, readNodeList } from '@quorate/server/commands'
+import { hostPaths, sandboxCommand } from '../cluster/conf.ts'
 import { listAddresses } from '../cluster/host.ts'
 import {
   checkTimeoutMs,

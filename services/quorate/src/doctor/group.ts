@@ -2,10 +2,15 @@
 
 import { existsSync } from 'node:fs'
 import { type ClientOptions, ServiceError, type Status } from '@quorate/client'
+import {
+  explain,
+  findServiceProblem,
+  GroupClient,
+  hasServiceUnit,
+  unresponsive,
+} from '@quorate/server/commands'
 import { hostPaths } from '../cluster/conf.ts'
-import { explain, operatorSocket } from '../connection.ts'
-import { findServiceProblem, hasServiceUnit, unresponsive } from '../service-unit.ts'
-import { GroupClient } from '../status.ts'
+import { operatorSocket, quorate } from '../connection.ts'
 import { judgeGroupClock } from './clocks.ts'
 import { checkTimeoutMs, failed, ok, skipped, type Verdict, type Verdicts, warning } from './findings.ts'
 import { checkFencing, checkPeers } from './safeguards.ts'
@@ -36,7 +41,7 @@ export async function checkGroup(
     const reason =
       error.code === 'unavailable'
         ? skipped(error.message, 'If the service runs on another host, name it with --url')
-        : skipped(explain(error))
+        : skipped(explain(error, quorate))
     const unreachable = isNamed
       ? failed(error.message, 'Check --url and --ca, the service, and its certificate')
       : reason
@@ -54,9 +59,11 @@ export async function checkGroup(
 
 /** Returns `null` unless this host should have a running service. */
 function judgeSilence({ urls }: ClientOptions): Verdict | null {
-  if (!existsSync(hostPaths.key) || !hasServiceUnit()) return null
+  if (!existsSync(hostPaths.key) || !hasServiceUnit('quorate')) return null
   // A user without the socket may not know the port.
-  const problem = findServiceProblem() ?? (urls.includes(`unix:${operatorSocket}`) ? unresponsive : null)
+  const problem =
+    findServiceProblem('quorate') ??
+    (urls.includes(`unix:${operatorSocket}`) ? unresponsive('quorate') : null)
   return problem && failed(problem.message, problem.hint)
 }
 

@@ -2,8 +2,8 @@
 
 import type { Status } from '@quorate/client'
 import { Node, type Nodes } from '@quorate/client/base'
-import { defaultPort } from '../connection.ts'
-import { peerHint, probeAny } from '../probe.ts'
+import { peerHint, probeAny } from '@quorate/server/commands'
+import { defaultPort } from '../port.ts'
 import {
   checkTimeoutMs,
   failed,

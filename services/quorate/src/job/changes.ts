@@ -3,9 +3,9 @@
 import { isDeepStrictEqual } from 'node:util'
 import { type JobClient, type JobInfo, type JobSpec, ServiceError } from '@quorate/client'
 import { previewTimes } from '@quorate/jobs/spec'
+import type { Io } from '@quorate/server/command-line'
 import { CliError, plain } from '@quorate/server/command-line'
 import { structuredPatch } from 'diff'
-import type { Io } from '../io.ts'
 import { nextTimesText } from './output.ts'
 import { type FileJob, type Jobs, yamlOf } from './yaml.ts'
 

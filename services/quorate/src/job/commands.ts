@@ -2,20 +2,20 @@
 
 import { JobClient, type RunInfo, type RunStatus } from '@quorate/client'
 import { jobSpec } from '@quorate/jobs/spec'
+import type { Io } from '@quorate/server/command-line'
 import {
   CliError,
   type Command,
   InvalidArgumentError,
   Option,
+  quote,
   UsageError,
   wholeNumber,
 } from '@quorate/server/command-line'
 import { addConnectionOptions, collect, withClient } from '../connection.ts'
-import type { Io } from '../io.ts'
 import { exportAndApply, importCommand } from './files.ts'
 import { follow } from './follow.ts'
 import { detailsText, jobsText, nextTimesText, runsText, warnAbout } from './output.ts'
-import { quote } from './shell-words.ts'
 import { problemsOf } from './yaml.ts'
 
 /** Options of `add`. Each is named like a field of a job. */

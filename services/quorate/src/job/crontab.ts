@@ -3,7 +3,7 @@
 import { resolve } from 'node:path'
 import type { JobSpec } from '@quorate/client'
 import { jobSpec } from '@quorate/jobs/spec'
-import { quote } from './shell-words.ts'
+import { quote } from '@quorate/server/command-line'
 import { problemsOf, yamlOf } from './yaml.ts'
 
 export interface CrontabOptions {

@@ -1,7 +1,7 @@
 import type { JobClient, RunEvent, RunInfo } from '@quorate/client'
+import type { Io } from '@quorate/server/command-line'
 import { test } from 'uvu'
 import { equal, is } from 'uvu/assert'
-import type { Io } from '../io.ts'
 import { follow } from './follow.ts'
 
 test('if output is missing in the middle of a line, the text after it begins a new line', async () => {

@@ -2,8 +2,8 @@
 
 import type { JobDetails, JobInfo, JobSpec, RunInfo } from '@quorate/client'
 import { formatElapsed } from '@quorate/client/base'
+import type { Io } from '@quorate/server/command-line'
 import { plain, table } from '@quorate/server/command-line'
-import type { Io } from '../io.ts'
 import { brief } from '../text.ts'
 import { toFileJob, yamlOf } from './yaml.ts'
 

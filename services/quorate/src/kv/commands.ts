@@ -1,10 +1,10 @@
 // `quorate kv`: reads and changes keys of the configuration store from the shell.
 
 import { decodeValue, type KeyChange, type KeyValue, StoreClient } from '@quorate/client'
+import type { Io } from '@quorate/server/command-line'
 import { CliError, type Command, Option, plain, UsageError, wholeNumber } from '@quorate/server/command-line'
 import { durationUpTo } from '@quorate/server/commands'
 import { addConnectionOptions, withClient } from '../connection.ts'
-import type { Io } from '../io.ts'
 import { followCommand } from './follow.ts'
 import { historyCommands } from './history.ts'
 import { countKeys, describeValue, previewDeletion } from './output.ts'

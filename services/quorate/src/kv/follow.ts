@@ -4,9 +4,9 @@ import { spawn } from 'node:child_process'
 import { EventEmitter, once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { ServiceError, StoreClient, type TrackedChanges } from '@quorate/client'
+import type { Io } from '@quorate/server/command-line'
 import { type Command, plain, UsageError } from '@quorate/server/command-line'
 import { withClient } from '../connection.ts'
-import type { Io } from '../io.ts'
 import { Mirror } from './mirror.ts'
 
 export function followCommand(group: Command, io: Io): void {

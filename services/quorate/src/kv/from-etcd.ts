@@ -2,9 +2,9 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type ImportedKey, type ImportedLease, ServiceError, type StoreClient } from '@quorate/client'
+import type { Io } from '@quorate/server/command-line'
 import { CliError, UsageError } from '@quorate/server/command-line'
 import { encodeKey, keyBytes, showName, showValue, withPrefix } from '@quorate/store/internal'
-import type { Io } from '../io.ts'
 import { EtcdClient, type EtcdKey } from './etcd-client.ts'
 import type { EtcdOptions } from './etcd-options.ts'
 import { part, sendInParts } from './parts.ts'

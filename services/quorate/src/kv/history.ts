@@ -1,9 +1,9 @@
 // `quorate kv history`, `rollback` and `compact`.
 
 import { decodeValue, type KeyRevision, StoreClient } from '@quorate/client'
+import type { Io } from '@quorate/server/command-line'
 import { CliError, type Command, table, UsageError, wholeNumber } from '@quorate/server/command-line'
 import { collect, withClient } from '../connection.ts'
-import type { Io } from '../io.ts'
 import { describeValue } from './output.ts'
 
 const json = ['--json', 'print one JSON object per line'] as const

@@ -1,8 +1,8 @@
 // Sends the keys of an import in parts, each of which is one command.
 
 import { type KeyContent, ServiceError } from '@quorate/client'
+import type { Io } from '@quorate/server/command-line'
 import { CliError } from '@quorate/server/command-line'
-import type { Io } from '../io.ts'
 import { countKeys } from './output.ts'
 
 /** A part takes no further key beyond these. */

@@ -2,11 +2,11 @@
 
 import { once } from 'node:events'
 import { LockClient, permits, shared, type Want } from '@quorate/client'
+import type { Io } from '@quorate/server/command-line'
 import { type Command, UsageError, wholeNumber } from '@quorate/server/command-line'
 import { readNodeOptions } from '@quorate/server/command-line/nodes'
 import { duration, durationUpTo } from '@quorate/server/commands'
 import { addConnectionOptions, withClient } from '../connection.ts'
-import type { Io } from '../io.ts'
 import { detailsOf, leaderText, lineOf } from './output.ts'
 import { runCommand } from './run.ts'
 import { type AcquireOptions, waitForLock } from './wait-for-lock.ts'

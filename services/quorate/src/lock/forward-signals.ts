@@ -6,10 +6,9 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import type { Writable } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Io } from '../io.ts'
+import type { Io } from '@quorate/server/command-line'
+import { sameSignalMs } from '@quorate/server/command-line'
 
-/** Time in which a signal counts only once. timeout(1) and npm may send it to this process, and again to its group. */
-export const sameSignalMs = 500
 /** How long to wait before checking whether the whole group has received a signal. */
 const groupSignalMs = 100
 

@@ -8,11 +8,11 @@ import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { LockClient } from '@quorate/client'
+import { sameSignalMs } from '@quorate/server/command-line'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
 import { Relay } from '../../../../test/support/relay.ts'
 import { type Nodes, openNodes, timeouts, urlsOf } from '../program.test-support.ts'
-import { sameSignalMs } from './forward-signals.ts'
 
 interface Context {
   nodes: Nodes

@@ -5,10 +5,10 @@ import { constants } from 'node:os'
 import { type Lock, LockClient, type LockClientOptions, ServiceError } from '@quorate/client'
 import { describeApplication } from '@quorate/client/base'
 import { type Lease, LeasedProcessError, spawnLeased } from '@quorate/lease/process'
+import type { Io } from '@quorate/server/command-line'
 import { CliError } from '@quorate/server/command-line'
-import { closing, explain, unlessAborted, withoutRepeats } from '../connection.ts'
-import { Failover } from '../failover.ts'
-import type { Io } from '../io.ts'
+import { closing, explain, Failover, unlessAborted, withoutRepeats } from '@quorate/server/commands'
+import { quorate } from '../connection.ts'
 import { forwardSignals } from './forward-signals.ts'
 import { type AcquireOptions, listOuterTokens, waitForLock } from './wait-for-lock.ts'
 
@@ -136,7 +136,7 @@ async function exitCodeOf(child: ChildProcess, { signal }: Lock, io: Io): Promis
 
 function describe(error: unknown): [exitCode: number, message: string] {
   if (error instanceof ServiceError)
-    return [error.code === 'timeout' ? codes.timeout : codes.failed, explain(error)]
+    return [error.code === 'timeout' ? codes.timeout : codes.failed, explain(error, quorate)]
   if (error instanceof LeasedProcessError) return [codes.failed, error.message]
   const { code, syscall = '', path } = error as NodeJS.ErrnoException
   if (!syscall.startsWith('spawn')) throw error

@@ -3,8 +3,8 @@
 
 import { type Lock, type LockClient, ServiceError, type Session, type Want } from '@quorate/client'
 import { pause } from '@quorate/client/base'
-import { announceWait } from '../connection.ts'
-import type { Io } from '../io.ts'
+import type { Io } from '@quorate/server/command-line'
+import { announceWait } from '@quorate/server/commands'
 import { holdersText } from './output.ts'
 
 /** Pause before a request is repeated. */

@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { Readable } from 'node:stream'
-import type { AnyCommand, Argument, Option } from '@quorate/server/command-line'
+import type { AnyCommand, Argument, Io, Option } from '@quorate/server/command-line'
 import { suite } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
 import { temporaryFolder } from '../../../../scripts/temporary-folder.ts'
@@ -16,7 +16,6 @@ import {
   oddNumbers,
   oddTexts,
 } from '../../../../test/support/sweep.ts'
-import type { Io } from '../io.ts'
 import { finish, start, token, until } from '../program.test-support.ts'
 import { createQuorate } from '../program.ts'
 import { Clients, Stage } from './stage.test-support.ts'

@@ -1,7 +1,7 @@
 // etcd's interfaces on a node: the table of its methods, for gRPC and for the JSON gateway.
 
 import type { Routes } from '@quorate/server/http'
-import { RpcError, type RpcMethod } from '@quorate/server/internal'
+import { cliName, RpcError, type RpcMethod } from '@quorate/server/internal'
 import protobuf, { type Type } from 'protobufjs'
 import type { KeyValueStore, StoreHost } from '../server/key-value-store.ts'
 import { electionMethods, lockMethods } from './concurrency.ts'
@@ -105,15 +105,19 @@ function makeHeaders({ node: { replica, nodeid } }: KeyValueStore): Etcd['header
   return (revision) => ({ cluster_id: id, member_id: nodeid, revision, raft_term: 1 })
 }
 
-const alternatives: readonly (readonly [RegExp, string])[] = [
-  [/auth/i, 'Manage identities with "quorate token" and "quorate tls client"'],
-  [/member/i, 'The members are the nodes of corosync.conf. See "quorate members" and "quorate force"'],
-  [/leader/i, 'Every node accepts writes. To take work off a node, use "quorate node drain"'],
-  [/downgrade/i, 'Install the older package instead, and check "quorate members"'],
+const listAlternatives = (): readonly (readonly [RegExp, string])[] => [
+  [/auth/i, `Manage identities with "${cliName()} token" and "${cliName()} tls client"`],
+  [
+    /member/i,
+    `The members are the nodes of corosync.conf. See "${cliName()} members" and "${cliName()} force"`,
+  ],
+  [/leader/i, `Every node accepts writes. To take work off a node, use "${cliName()} node drain"`],
+  [/downgrade/i, `Install the older package instead, and check "${cliName()} members"`],
 ]
 
 function rejectUnknown(path: string): never {
-  const [, advice = 'See "quorate --help"'] = alternatives.find(([pattern]) => pattern.test(path)) ?? []
+  const [, advice = `See "${cliName()} --help"`] =
+    listAlternatives().find(([pattern]) => pattern.test(path)) ?? []
   throw new RpcError(
     'unimplemented',
     `This is Quorate, which does not implement ${path.slice(0, 200)}. ${advice}`,

@@ -2,7 +2,7 @@
 
 import type { ImportedKey, ImportedLease, KeyContent } from '@quorate/client'
 import { operationsOf, pageFields, pageOf, RequestError } from '@quorate/server'
-import { strict } from '@quorate/server/internal'
+import { cliName, strict } from '@quorate/server/internal'
 import { z } from 'zod'
 import { checkRevision } from '../machine/compaction.ts'
 import { requestBytesLimit } from '../machine/config.ts'
@@ -75,7 +75,7 @@ function checkSize({ state }: StoreNode, puts: readonly ReturnType<typeof readCo
 /** A misspelt owner could renew none of its leases. @throws {RequestError} `bad-request` */
 function checkOwner({ identities }: StoreNode, owner: string): void {
   if (identities.list().some(({ name }) => name === owner)) return
-  const advice = 'Create it first, with "quorate token create" or "quorate tls client"'
+  const advice = `Create it first, with "${cliName()} token create" or "${cliName()} tls client"`
   throw new RequestError(400, 'bad-request', `The lease owner '${owner}' is no identity. ${advice}`)
 }
 

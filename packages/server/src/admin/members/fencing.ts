@@ -3,6 +3,7 @@
 import { setImmediate } from 'node:timers/promises'
 import { z } from 'zod'
 import { RequestError } from '../../errors.ts'
+import { cliName } from '../../service/cli-name.ts'
 import { strict } from '../../service/schemas.ts'
 import { define, nodeid } from '../define.ts'
 
@@ -60,7 +61,7 @@ export const reportFenced = define.command({
         409,
         'no-witness',
         `The group cannot continue here, because node ${node} may have confirmed changes that this node lacks. ` +
-          `Start node ${node}. Only if it is lost for good, see \`quorate force --help\``,
+          `Start node ${node}. Only if it is lost for good, see \`${cliName()} force --help\``,
       )
   },
 })

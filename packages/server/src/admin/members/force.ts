@@ -3,6 +3,7 @@
 import { type ForceOrder, type Obstacle, QuorateError, type Replica, type ReplicaStatus } from '@quorate/core'
 import { z } from 'zod'
 import { RequestError } from '../../errors.ts'
+import { cliName } from '../../service/cli-name.ts'
 import { strict } from '../../service/schemas.ts'
 import { define, operatorCommand } from '../define.ts'
 import { describeObstacle, whyNot } from '../status/operator-messages.ts'
@@ -31,14 +32,14 @@ export const forceCommand = define.command({
     })
     .meta({ title: 'ForcedGroup', description: 'A group after it was forced' }),
   async run({ split, ...order }, { address, node, context }) {
-    if (address !== 'socket') throw new RequestError(403, 'forbidden', onlySocket)
+    if (address !== 'socket') throw new RequestError(403, 'forbidden', onlySocket())
     const warnings = split || node.replica.status.primary ? [] : await checkOtherNodes(node, context.endpoint)
     return { ...(await force(node.replica, order, deadlineMs)), warnings }
   },
 })
 
-const onlySocket =
-  "Only the operator's socket can force a group. Run `quorate force` on the host of this node"
+const onlySocket = (): string =>
+  `Only the operator's socket can force a group. Run \`${cliName()} force\` on the host of this node`
 
 /**
  * Time that `force` waits if the replica reports the same kind of obstacle as before the order. That report may come
@@ -96,8 +97,8 @@ function rejectHopeless(order: ForceOrder, { members, voters }: ReplicaStatus): 
   })
 }
 
-const needless =
-  'Nothing is forced, because the group has a majority. To change its voters, see `quorate members --help`'
+const needless = (): string =>
+  `Nothing is forced, because the group has a majority. To change its voters, see \`${cliName()} members --help\``
 
 const instead =
   'Start the missing nodes. If they are lost for good, make sure that they cannot continue as a separate group, and then give the following order'
@@ -152,7 +153,7 @@ async function firstOutcome(
     if (error instanceof QuorateError && error.code === 'BadOption')
       throw new RequestError(400, 'bad-request', error.message)
     if (error instanceof QuorateError && error.code === 'Rejected')
-      throw new RequestError(409, 'rejected', needless)
+      throw new RequestError(409, 'rejected', needless())
     throw error
   } finally {
     for (const end of ends) end()

@@ -6,6 +6,7 @@ import { errorOf, Node, NoResponse } from '@quorate/client/base'
 import { findCa } from '../../adapters/tls/ca.ts'
 import type { Endpoint } from '../../adapters/tls/endpoint.ts'
 import { RequestError } from '../../errors.ts'
+import { cliName } from '../../service/cli-name.ts'
 import type { ServiceNode } from '../../service/service-node.ts'
 
 /** `/healthz` takes up to 2 s. */
@@ -36,14 +37,14 @@ export async function checkOtherNodes(node: ServiceNode, endpoint: Endpoint): Pr
     throw new RequestError(
       409,
       'majority-elsewhere',
-      `Nothing is forced: node ${working.nodeid} is part of a majority (${working.evidence}), so the group works without this node. See "quorate status" there. --split would create a second group`,
+      `Nothing is forced: node ${working.nodeid} is part of a majority (${working.evidence}), so the group works without this node. See "${cliName()} status" there. --split would create a second group`,
     )
   const unverified = probes.find(({ state }) => state === 'unverified')
   if (unverified !== undefined)
     throw new RequestError(
       409,
       'node-unverified',
-      `Nothing is forced: node ${unverified.nodeid} responds, but cannot be verified (${unverified.evidence}). It may have a majority: see "quorate status" there. Stop that node, or let this host trust its CA. --split skips this check`,
+      `Nothing is forced: node ${unverified.nodeid} responds, but cannot be verified (${unverified.evidence}). It may have a majority: see "${cliName()} status" there. Stop that node, or let this host trust its CA. --split skips this check`,
     )
   const note = endpoint.isSecure
     ? ''

@@ -5,6 +5,7 @@ import type { Replica } from '@quorate/core'
 import type { FileStorage } from '@quorate/storage'
 import { Counter, exponentialBuckets, Gauge, Histogram, type Registry } from 'prom-client'
 import type { Polls } from '../../dispatch/polls.ts'
+import { cliName } from '../../service/cli-name.ts'
 import { addGauges } from '../../service/metrics.ts'
 import type { ServiceNode } from '../../service/service-node.ts'
 import { notices } from '../status/warnings.ts'
@@ -70,7 +71,9 @@ export function countEvents(registry: Registry, replica: Replica): void {
   const divergences = add('divergences', 'How often the state differed from that of a majority')
   replica.on('diverged', () => divergences.inc())
 
-  const warnings = add('warnings', 'Warnings of the replica, which "quorate events" describes', ['notice'])
+  const warnings = add('warnings', `Warnings of the replica, which "${cliName()} events" describes`, [
+    'notice',
+  ])
   for (const notice of notices) warnings.inc({ notice }, 0)
   replica.on('warning', ({ notice }) => warnings.inc({ notice }))
 }
@@ -91,7 +94,7 @@ export function measureSyncs(registry: Registry, storage: Partial<Pick<FileStora
 function measureProblems(registry: Registry, listProblems: () => readonly Problem[]): void {
   new Gauge({
     name: 'quorate_problems',
-    help: 'Problems that "quorate status" lists. The label node is empty for those of the whole group',
+    help: `Problems that "${cliName()} status" lists. The label node is empty for those of the whole group`,
     labelNames: ['code', 'critical', 'node'],
     registers: [registry],
     collect() {

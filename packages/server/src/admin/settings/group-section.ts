@@ -8,6 +8,7 @@ import { spellChecker } from '@quorate/cmap-config/internal'
 import { QuorateError, Rejection } from '@quorate/core'
 import type { z } from 'zod'
 import { writeAudit } from '../../dispatch/audit.ts'
+import { cliName } from '../../service/cli-name.ts'
 import type { GroupValues } from '../../service/service-node.ts'
 import { type Field, findConflict, formatValue, listFields, readSetting, type Values } from './fields.ts'
 import type { KeyFollower } from './local-map.ts'
@@ -167,7 +168,7 @@ export class GroupSection implements Section, KeyFollower {
       else if (value === undefined || !map.hasWritten(this.#toKey(property), value))
         this.#host.record(
           'warn',
-          `This node has started with ${name} = ${formatValue(given)}, but the group keeps ${formatValue(group[property])}. Correct corosync.conf, or use "quorate config set"`,
+          `This node has started with ${name} = ${formatValue(given)}, but the group keeps ${formatValue(group[property])}. Correct corosync.conf, or use "${cliName()} config set"`,
           { name, ignored: given ?? null, value: group[property] ?? null },
         )
     }
@@ -252,7 +253,7 @@ export class GroupSection implements Section, KeyFollower {
       else if (error instanceof QuorateError && error.outcome === 'unknown')
         this.#host.record(
           'warn',
-          `${change} is not confirmed. Check it with "quorate config get". ${reason}`,
+          `${change} is not confirmed. Check it with "${cliName()} config get". ${reason}`,
           { name },
         )
       else

@@ -36,7 +36,7 @@ const setting = z
     source: z
       .enum(['default', 'command', 'file', 'map'])
       .describe(
-        'Origin of the value. `command`: `quorate config set`, the web page, or an application. `file`: corosync.conf. ' +
+        'Origin of the value. `command`: `config set` of the CLI, the web page, or an application. `file`: corosync.conf. ' +
           "`map`: Corosync's map, for example by `corosync-cmapctl`. " +
           'A setting of one node is always `default` or `map`, because the map keeps no origins',
       ),

@@ -8,6 +8,7 @@ import { QuorateError } from '@quorate/core'
 import leven from 'leven'
 import type { z } from 'zod'
 import { RequestError } from '../../errors.ts'
+import { cliName } from '../../service/cli-name.ts'
 import type { FoundProblem } from '../../service/reports.ts'
 import type { GroupValues, SettingsOwner } from '../../service/service-node.ts'
 import { findConflict, formatValue, isNumber, listFields, type Values } from './fields.ts'
@@ -53,7 +54,7 @@ export class Settings {
       const name = key.slice(this.#host.map.prefix.length)
       const isKnown = this.#sections.some((section) => section.find(name) !== undefined)
       const command = isKnown
-        ? `Run "quorate config set ${name} VALUE" or "quorate config unset ${name}"`
+        ? `Run "${cliName()} config set ${name} VALUE" or "${cliName()} config unset ${name}"`
         : `Run "corosync-cmapctl -d ${key}"`
       return {
         code: 'setting-rejected',
@@ -225,7 +226,7 @@ export class Settings {
     const meant = names.filter(
       (each) => name.endsWith(`.${each}`) || each.endsWith(`.${name}`) || leven(name, each) <= 3,
     )
-    const hint = meant.length > 0 ? `Did you mean ${meant.join(' or ')}?` : 'See "quorate config ls"'
+    const hint = meant.length > 0 ? `Did you mean ${meant.join(' or ')}?` : `See "${cliName()} config ls"`
     throw new RequestError(404, 'not-found', `There is no setting ${formatValue(name)}. ${hint}`)
   }
 

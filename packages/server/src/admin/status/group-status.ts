@@ -6,6 +6,7 @@ import type { ConfiguredNode } from '@quorate/cmap-config'
 import type { DrainEnd, Machine, Replica, Transport } from '@quorate/core'
 import { describeRing } from '@quorate/core/internal'
 import type { WatchCall } from '../../service/call.ts'
+import { cliName } from '../../service/cli-name.ts'
 import type { Feed } from '../../service/operation.ts'
 import type { NewEvent } from '../../service/reports.ts'
 import { findDrain } from '../members/drains.ts'
@@ -31,11 +32,11 @@ const lagIntervals = lagMs / intervalMs
 /** The first tick in a majority may come before the node has applied what it has missed. */
 const staleTicksMax = 2
 
-const drainTexts = {
-  resume: 'is drained, and takes no new work until "quorate node resume"',
+const drainTexts = () => ({
+  resume: `is drained, and takes no new work until "${cliName()} node resume"`,
   restart: 'is stopping, and takes no new work',
   none: 'is resumed, and takes work again',
-}
+})
 
 const roleOf = (votes: boolean): Report['role'] => (votes ? 'voter' : 'standby')
 
@@ -236,7 +237,7 @@ export class GroupStatus {
     for (const node of new Set([...before.keys(), ...this.#drains.keys()])) {
       const until = this.#drains.get(node) ?? null
       if (until === (before.get(node) ?? null)) continue
-      const message = `Node ${node} ${drainTexts[until ?? 'none']}`
+      const message = `Node ${node} ${drainTexts()[until ?? 'none']}`
       this.#timeline.record({ kind: 'drain', level: 'info', message, facts: { node, until } })
     }
   }

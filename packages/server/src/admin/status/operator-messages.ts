@@ -4,6 +4,7 @@
 import type { Problem } from '@quorate/client'
 import { formatBytes } from '@quorate/client/base'
 import { describeObstacle as describe, type Obstacle, type Replica, type ReplicaStatus } from '@quorate/core'
+import { cliName } from '../../service/cli-name.ts'
 
 /** A problem, without the fields that say where it is and how bad. */
 export type Finding = Pick<Problem, 'code' | 'message' | 'hint'>
@@ -46,7 +47,7 @@ export function explainOutage(status: ReplicaStatus): Finding {
   const hint = rest.join(': ').replace(/^./, (first) => first.toUpperCase())
   const awaitsFencing = obstacle.reason === 'no-quorum' && obstacle.awaitsFencing
   const advice = awaitsFencing
-    ? '. Once a missing node is switched off, or its service has stopped, `quorate fenced` lets the group continue'
+    ? `. Once a missing node is switched off, or its service has stopped, \`${cliName()} fenced\` lets the group continue`
     : ''
   return {
     code: obstacle.reason,
@@ -78,7 +79,8 @@ export const nameNodes = (nodeids: readonly number[]): string =>
   `${nodeids.length === 1 ? 'node' : 'nodes'} ${nodeids.join(', ')}`
 
 /** Describes an obstacle, and what to do. The text may name `quorate force`, which every service supports. */
-export const describeObstacle = (obstacle: Obstacle): string => describe(obstacle, '`quorate force --help`')
+export const describeObstacle = (obstacle: Obstacle): string =>
+  describe(obstacle, `\`${cliName()} force --help\``)
 
 /**
  * Logs whether the replica can commit, and logs each change: Corosync is down, the majority is lost, the majority is

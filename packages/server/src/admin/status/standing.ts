@@ -2,6 +2,7 @@
 
 import type { NodeReport, Problem, Standing, Status } from '@quorate/client'
 import type { ReplicaStatus } from '@quorate/core'
+import { cliName } from '../../service/cli-name.ts'
 import { describeFinding, explainOutage, type Finding } from './operator-messages.ts'
 
 /** A disk or a node that lags by more than this is too slow. */
@@ -109,7 +110,7 @@ export class BlockedNodes {
     if (blocked.length === 0) return []
     const message = `The direct channel does not reach node ${blocked.join(' or ')}, so reads and state transfers may be slower`
     const hint =
-      'Allow the TCP port of --direct-port (5405 for "quorate serve") between the hosts. If a log says that the port is in use, free it and restart that service'
+      'Allow the TCP port of --direct-port (5405 for "quorate serve"; "install" prints that of another service) between the hosts. If a log says that the port is in use, free it and restart that service'
     return [{ code: 'direct-blocked', message, hint }]
   }
 }
@@ -150,7 +151,7 @@ export function findGroupProblems(
     ...listReported(ready),
     ...ready.filter(({ applied }) => applied < appliedBefore).map(describeLag),
     ...findDifferentLists(heard),
-    ...(heard.every(({ drain }) => drain !== null) ? [allDrained] : []),
+    ...(heard.every(({ drain }) => drain !== null) ? [allDrained()] : []),
   ]
   return problems.sort(worstFirst)
 }
@@ -206,8 +207,9 @@ function findDifferentLists(heard: readonly NodeReport[]): Problem[] {
   return [critical(null, { code: 'node-lists', message, hint })]
 }
 
-const allDrained = critical(null, {
-  code: 'drained',
-  message: 'All nodes are drained, so no work is done',
-  hint: 'Run "quorate node resume NODE"',
-})
+const allDrained = (): Problem =>
+  critical(null, {
+    code: 'drained',
+    message: 'All nodes are drained, so no work is done',
+    hint: `Run "${cliName()} node resume NODE"`,
+  })

@@ -2,6 +2,7 @@
 
 import type { QuorumSettings } from '@quorate/cmap-config'
 import type { VoterSet } from '@quorate/core'
+import { cliName } from '../../service/cli-name.ts'
 import { type Finding, nameNodes } from './operator-messages.ts'
 
 const restoreWith = (policy: VoterSet['policy']): string =>
@@ -28,7 +29,7 @@ export function* findToleranceProblems(
       message: `The group survives no failure of a voter, because the policy majority needs ${nameNodes(voters)}${hasTieBreaker ? '. Neither two_node nor a qdevice changes this' : ''}`,
       hint:
         listed.length > 2
-          ? 'Let three nodes vote: see "quorate members"'
+          ? `Let three nodes vote: see "${cliName()} members"`
           : `Add a third host. Or, if the hosts have fencing, ${restoreWith('votequorum')}`,
     }
   else if (listed.length === 2 && !hasTieBreaker)

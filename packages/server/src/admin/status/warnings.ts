@@ -1,6 +1,7 @@
 // Turns the lasting warnings of a replica into problems. A line in the log alone would leave the group looking healthy.
 
 import type { Replica, ReplicaStatus, Warning } from '@quorate/core'
+import { cliName } from '../../service/cli-name.ts'
 import type { FoundProblem } from '../../service/reports.ts'
 import { nameNodes } from './operator-messages.ts'
 
@@ -30,7 +31,7 @@ type Rule<Kind> = 'status' | 'event' | ((warning: Kind, status: ReplicaStatus) =
 const isRecent = ({ ageMs }: Since): boolean => ageMs < failureMs
 
 /** Readers see problems, too. So no problem quotes an error, which may contain secrets. */
-const seeError = 'See the error in "quorate events" or in the log of this node'
+const seeError = (): string => `See the error in "${cliName()} events" or in the log of this node`
 
 /** A new warning of core does not compile without a rule. */
 const rules: { readonly [Notice in Warning['notice']]: Rule<Extract<Warning, { notice: Notice }>> } = {
@@ -46,19 +47,19 @@ const rules: { readonly [Notice in Warning['notice']]: Rule<Extract<Warning, { n
       ? {
           code: 'migration-failed',
           message: `The migration of the state has failed, so the group stays at version ${versions.machine}`,
-          hint: `${seeError}, and deploy a corrected build`,
+          hint: `${seeError()}, and deploy a corrected build`,
           lasts: ({ status }) => status.versions.machine === versions.machine,
         }
       : {
           code: 'machine-failed',
           message: `The machine's function '${name}' has failed at entry ${index}, and its changes were undone`,
-          hint: seeError,
+          hint: seeError(),
           lasts: isRecent,
         },
   'leading-failed': () => ({
     code: 'leading-failed',
     message: 'The background work of the leader has failed within the last hour',
-    hint: seeError,
+    hint: seeError(),
     lasts: isRecent,
   }),
   'upgrade-blocked': ({ needed, nodeids }) => ({
@@ -71,7 +72,7 @@ const rules: { readonly [Notice in Warning['notice']]: Rule<Extract<Warning, { n
   'voters-differ': ({ voters, configured }) => ({
     code: 'voters-differ',
     message: `The voters are ${nameNodes(voters)}, but the configuration has ${nameNodes(configured)}`,
-    hint: 'Correct the configuration, or change the voters with "quorate members"',
+    hint: `Correct the configuration, or change the voters with "${cliName()} members"`,
     lasts: ({ status, listed }) =>
       `${status.voters.nodeids}` === `${voters}` && voters.some((each) => !listed.includes(each)),
   }),

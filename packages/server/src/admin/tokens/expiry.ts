@@ -3,6 +3,7 @@
 import { X509Certificate } from 'node:crypto'
 import type { IdentityInfo } from '@quorate/client'
 import type { Endpoint } from '../../adapters/tls/endpoint.ts'
+import { cliName } from '../../service/cli-name.ts'
 import type { FoundProblem } from '../../service/reports.ts'
 import type { ServiceNode } from '../../service/service-node.ts'
 
@@ -54,7 +55,7 @@ function* findTlsProblems({ ownFiles, problem }: Endpoint): Iterable<FoundProble
       isCritical: true,
     }
   if (ownFiles === null) return
-  const hint = 'Replace the files, and run "systemctl reload quorate"'
+  const hint = `Replace the files, and run "systemctl reload ${cliName()}"`
   if (ownFiles.problem !== null) yield { code: 'certificate-rejected', message: ownFiles.problem, hint }
   const { startMs, endMs } = findValidity(`${ownFiles.pair.cert}`)
   const message = `The certificate chain of --tls-cert is valid only from ${formatTime(startMs)} until ${formatTime(endMs)}`

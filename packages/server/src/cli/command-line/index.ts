@@ -3,12 +3,16 @@
 
 import { isUtf8 } from 'node:buffer'
 import { existsSync, readFileSync } from 'node:fs'
+import { constants } from 'node:os'
 import { types } from 'node:util'
 import { Command, CommanderError, InvalidArgumentError, type Option } from '@commander-js/extra-typings'
+import type { Io } from './io.ts'
 import { print } from './text.ts'
 
 export { Argument, type Command, InvalidArgumentError, Option } from '@commander-js/extra-typings'
-export { closedPipeCode, formatFor, openStdout, plain, print, table } from './text.ts'
+export { type Io, openProcessIo, sameSignalMs } from './io.ts'
+export { quote } from './shell-words.ts'
+export { plain, print, table } from './text.ts'
 
 export type AnyCommand = Command<unknown[], Record<string, unknown>>
 
@@ -57,6 +61,22 @@ const standardOutput: CliOutput = {
 export async function main(cli: AnyCommand): Promise<void> {
   const code = await runCli(cli, process.argv.slice(2))
   if (code !== 0) process.exitCode = code
+}
+
+/** Like `runCli`, for commands that use `io`. Returns 128 + N if signal N has interrupted the command. */
+export async function runWithIo(cli: AnyCommand, args: readonly string[], io: Io): Promise<number> {
+  try {
+    // `serve` ignores `io.signal`. If a signal arrived while `serve` was being loaded, the node must not start.
+    io.signal.throwIfAborted()
+    return await runCli(cli, args, {
+      // Ignore errors: `io` reports output that cannot be written.
+      out: (text) => void io.out(text.trimEnd()).catch(() => undefined),
+      err: (text) => io.problem(text.trimEnd()),
+    })
+  } catch (error) {
+    if (!io.signal.aborted || error !== io.signal.reason) throw error
+    return 128 + constants.signals[io.signal.reason as NodeJS.Signals]
+  }
 }
 
 /** If a block with `using` throws and its cleanup fails too, a `SuppressedError` hides the cause. Returns that cause. */

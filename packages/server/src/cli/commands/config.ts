@@ -4,7 +4,7 @@ import type { Setting } from '@quorate/client'
 import { connectAdmin, type Nodes } from '@quorate/client/base'
 import { describeSource } from '@quorate/client/shared'
 import { CliError, type Command, plain, table, UsageError } from '../command-line/index.ts'
-import type { Shell } from './tokens.ts'
+import type { Shell } from './shell.ts'
 
 const notes = `
 A setting of the group changes on all nodes immediately, and survives restarts. A setting of one node changes on the

@@ -3,19 +3,64 @@
 
 import type { Command } from '../command-line/index.ts'
 import { configCommands } from './config.ts'
+import { eventsCommand } from './events.ts'
+import { fencedCommand } from './fenced.ts'
+import { forceCommand } from './force.ts'
+import { membersCommands } from './members.ts'
+import { nodeCommands } from './node.ts'
+import type { Shell } from './shell.ts'
+import { statusCommand } from './status.ts'
+import { backupCommand, storageCommands } from './storage/commands.ts'
 import { tlsCommands } from './tls.ts'
-import { type Shell, tokenCommands } from './tokens.ts'
+import { tokenCommands } from './tokens.ts'
 
-export { generateToken, hashToken } from '../../access/tokens.ts'
 export { addConventions, findCommand } from '../command-line/conventions.ts'
 export { duration, durationUpTo } from '../command-line/duration.ts'
+export {
+  corosyncPaths,
+  findOwnEntry,
+  linksMax,
+  listLinks,
+  listValues,
+  readNodeList,
+} from '../host/corosync-conf.ts'
+export { readIfExists, replaceFile } from '../host/files.ts'
+export { findServiceProblem, hasServiceUnit, unresponsive } from '../host/unit-state.ts'
 export { listSettings } from './config.ts'
-export { showStatus, stateText, statusCommand } from './status.ts'
-export type { Shell }
+export { Failover } from './failover.ts'
+export { GroupClient } from './group-client.ts'
+export { describeTolerance } from './members.ts'
+export { findNode } from './node.ts'
+export { peerHint, probeAny } from './probe.ts'
+export {
+  announceWait,
+  type Closable,
+  closing,
+  createShell,
+  explain,
+  forShell,
+  type LoadedMachine,
+  noteInterruption,
+  type ServiceInfo,
+  unlessAborted,
+  withClient,
+  withoutRepeats,
+} from './shell.ts'
+export { loadStorageActions } from './storage/commands.ts'
 
-/** Adds the commands `config`, `token`, `page` and `tls` to a CLI. */
-export function accessCommands(cli: Command, shell: Shell): void {
+/** Adds the operator's commands to a CLI. */
+export function operatorCommands(cli: Command, shell: Shell): void {
+  statusCommand(cli, shell)
+  eventsCommand(cli, shell)
+  membersCommands(cli, shell)
+  nodeCommands(cli, shell)
   configCommands(cli, shell)
   tokenCommands(cli, shell)
   tlsCommands(cli, shell)
+  fencedCommand(cli, shell)
+  forceCommand(cli, shell)
+  backupCommand(cli, shell)
+  cli.commandsGroup('Commands for a backup, or the storage of a stopped node:')
+  storageCommands(cli, shell)
+  cli.commandsGroup('Commands:')
 }

@@ -3,7 +3,7 @@
 import type { NodeReport, Status } from '@quorate/client'
 import { askMajority, connectAdmin, type Nodes } from '@quorate/client/base'
 import { CliError, type Command, plain, table } from '../command-line/index.ts'
-import type { Shell } from './tokens.ts'
+import type { Shell } from './shell.ts'
 
 export function statusCommand(cli: Command, shell: Shell): void {
   showStatus(

@@ -6,7 +6,8 @@ import { basename } from 'node:path'
 import type { EnabledTls } from '@quorate/client'
 import { connectAdmin, type Nodes, resultOf } from '@quorate/client/base'
 import { type Command, UsageError } from '../command-line/index.ts'
-import { addCredentialOptions, readCredentialOptions, type Shell } from './tokens.ts'
+import type { Shell } from './shell.ts'
+import { addCredentialOptions, readCredentialOptions } from './tokens.ts'
 
 const enableNotes = `
 Each node certifies itself, renews its certificate, and listens on all addresses unless it has --host or --insecure.

@@ -13,19 +13,7 @@ import {
   Option,
   table,
 } from '../command-line/index.ts'
-
-/** The CLI that has the commands. */
-export interface Shell {
-  /** Kinds of names to which an identity can be restricted, such as `keys`. Each becomes an option. */
-  readonly prefixKinds: readonly string[]
-  addConnectionOptions(command: AnyCommand): void
-  /** Calls `use` with the nodes that the options of `command` name, and explains their errors. */
-  withNodes(command: AnyCommand, use: (nodes: Nodes) => Promise<void>): Promise<void>
-  /** Prints a line of the result. */
-  out(line: string): Promise<void>
-  /** Prints a line to stderr. */
-  problem(line: string): void
-}
+import type { Shell } from './shell.ts'
 
 const createNotes = `
 Prints the token once. The group keeps only its hash. A reader may read, a client may also change data, and an

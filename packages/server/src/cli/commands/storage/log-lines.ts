@@ -1,4 +1,4 @@
-// Output of `quorate log`: one line for each entry.
+// Output of the command `log`: one line for each entry.
 
 import type { Incarnation } from '@quorate/core'
 import type { Entry, EntryBody, Stored } from '@quorate/core/ports'

@@ -1,14 +1,7 @@
 // The client of the commands that concern the whole group.
 
-import type {
-  AdminClient,
-  ClientOptions,
-  ClusterOperations,
-  ServiceClient,
-  Status,
-  VotersResponse,
-} from '@quorate/client'
-import { connectAdmin, connectThrough, Nodes } from '@quorate/client/base'
+import type { AdminClient, ClientOptions, Status, VotersResponse } from '@quorate/client'
+import { connectAdmin, Nodes } from '@quorate/client/base'
 
 export interface VotersRequest {
   readonly add: readonly number[]
@@ -23,12 +16,10 @@ const changeMs = 30_000
 export class GroupClient {
   readonly nodes: Nodes
   readonly admin: AdminClient
-  readonly cluster: ServiceClient<ClusterOperations>
 
   constructor({ urls, ...options }: ClientOptions) {
     this.nodes = new Nodes(urls, options)
     this.admin = connectAdmin(this.nodes)
-    this.cluster = connectThrough(this.nodes, 'cluster', { isStateless: true })
   }
 
   status(): Promise<Status> {

@@ -3,25 +3,25 @@
 
 import { resolve } from 'node:path'
 import { downloadBackup } from '@quorate/client'
-import { endOf, type NewGroupOptions, upTo } from '@quorate/core/tools'
-import type { AnyCommand } from '@quorate/server/command-line'
-import { readNodeOptions } from '@quorate/server/command-line/nodes'
-import { defaultVotersMax } from '@quorate/server/internal'
+import { checkUpgrade, endOf, type NewGroupOptions, stateAtEnd, upTo } from '@quorate/core/tools'
 import { encodeBackup, type LongWork, restore, writeBackup } from '@quorate/storage'
 import { checkBlocks, openBackup } from '@quorate/storage/internal'
-import { findOwnEntry, readNodeList } from '../cluster/conf.ts'
-import { announceWait, forShell } from '../connection.ts'
-import type { Io } from '../io.ts'
+import { defaultVotersMax } from '../../../admin/members/plan.ts'
+import type { AnyCommand } from '../../command-line/index.ts'
+import type { Io } from '../../command-line/io.ts'
+import { readNodeOptions } from '../../command-line/nodes.ts'
+import { findOwnEntry, readNodeList } from '../../host/corosync-conf.ts'
+import { announceWait, forShell, type Shell } from '../shell.ts'
 import { logLines } from './log-lines.ts'
 import {
   backupText,
+  checkText,
   inspection,
   inspectionText,
   type RestoredStorage,
   replayText,
   restoreText,
 } from './output.ts'
-import { replayed } from './replay.ts'
 import { openSource, type Source } from './source.ts'
 
 interface ReadOptions {
@@ -31,12 +31,6 @@ interface ReadOptions {
 
 interface RangeOptions extends ReadOptions {
   readonly from?: number | undefined
-  readonly to?: number | undefined
-}
-
-interface ReplayOptions extends ReadOptions {
-  readonly machine?: string | undefined
-  readonly export?: string | undefined
   readonly to?: number | undefined
 }
 
@@ -54,22 +48,36 @@ export const printLog = (dir: string, options: RangeOptions, io: Io): Promise<vo
     }
   })
 
-export const replay = (dir: string, options: ReplayOptions, io: Io): Promise<void> =>
-  withSource(dir, options.archive, io, async ({ stored }) => {
-    const { json = false, machine, export: name, to = stored.record.commit } = options
-    const found = await replayed(upTo(stored, to), machine, name, io.signal)
-    await io.out(replayText(found, stored.record, json))
+export const replay = (
+  command: AnyCommand,
+  dir: string,
+  options: RangeOptions,
+  shell: Shell,
+): Promise<void> =>
+  withSource(dir, options.archive, shell, async ({ stored }) => {
+    const { json = false, to = stored.record.commit } = options
+    const cut = upTo(stored, to)
+    const { machine, tools = { stateAtEnd } } = await shell.loadMachine(command, stored)
+    await shell.out(replayText(await tools.stateAtEnd(machine, cut, shell.signal), stored.record, json))
+  })
+
+export const check = (command: AnyCommand, dir: string, options: ReadOptions, shell: Shell): Promise<void> =>
+  withSource(dir, options.archive, shell, async ({ stored }) => {
+    const { machine, tools = { checkUpgrade } } = await shell.loadMachine(command, stored)
+    using _ = announceWait(shell, () => 'the replay and the migration')
+    const found = await tools.checkUpgrade(machine, stored, shell.signal)
+    await shell.out(options.json ? JSON.stringify(found) : checkText(found))
   })
 
 export async function backUpGroup(
   command: AnyCommand,
   file: string,
   options: ReadOptions,
-  io: Io,
+  shell: Shell,
 ): Promise<void> {
-  const blocks = downloadBackup({ ...readNodeOptions(command), onWait: io.problem, signal: io.signal })
-  await save(file, blocks, options, io).catch((error: unknown) => {
-    throw forShell(error)
+  const blocks = downloadBackup({ ...readNodeOptions(command), onWait: shell.problem, signal: shell.signal })
+  await save(file, blocks, options, shell).catch((error: unknown) => {
+    throw forShell(error, shell)
   })
 }
 

@@ -1,4 +1,4 @@
-// Replays a log with a machine from a module of the user. That module may import another copy of `@quorate/core`, which
+// Loads the machine for a replay from a module of the user. That module may import another copy of `@quorate/core`, which
 // has its own classes, such as `Table`. So the replay uses the copy that the module imports.
 
 import { existsSync } from 'node:fs'
@@ -7,33 +7,29 @@ import { extname, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import type { Machine } from '@quorate/core'
 import type { Stored } from '@quorate/core/ports'
-import { type StateAt, stateAtEnd } from '@quorate/core/tools'
 import { UsageError } from '@quorate/server/command-line'
+import type { LoadedMachine } from '@quorate/server/commands'
 
 type Tools = typeof import('@quorate/core/tools')
 
-/** @param file module that exports the machine. Default: the machine of `quorate serve` */
-export async function replayed(
+/** Returns the machine that the options name. Default: the machine of `quorate serve`. */
+export async function chooseMachine(
+  { machine: file, export: name }: { readonly machine?: string; readonly export?: string },
   stored: Stored,
-  file: string | undefined,
-  name: string | undefined,
-  signal: AbortSignal,
-): Promise<StateAt> {
-  if (file === undefined) return replayOwn(stored, signal)
+): Promise<LoadedMachine> {
+  if (file === undefined) return { machine: await loadOwn(stored) }
   const path = resolve(file)
-  const machine: Machine = await loadMachine(path, name)
-  const { stateAtEnd } = await toolsOf(path)
-  return stateAtEnd(machine, stored, signal)
+  return { machine: await loadMachine(path, name), tools: await toolsOf(path) }
 }
 
-async function replayOwn(stored: Stored, signal: AbortSignal): Promise<StateAt> {
+async function loadOwn(stored: Stored): Promise<Machine> {
   // `serve.ts` loads the whole server, which other commands do not need.
   const { machine } = (await import('../serve.ts')).service
   if (stored.owner.machine !== machine.name)
     throw new UsageError(
-      `This is the state of the machine '${stored.owner.machine}', and not of quorate serve. Give the module of that machine with --machine.`,
+      `This is the state of the machine '${stored.owner.machine}', and not of quorate serve. Use the CLI of its service, or give the module of that machine with --machine.`,
     )
-  return stateAtEnd(machine, stored, signal)
+  return machine
 }
 
 async function toolsOf(path: string): Promise<Tools> {

@@ -1,30 +1,28 @@
-// `quorate node`: takes a node out of work for maintenance, and back in.
+// The command `node`: takes a node out of work for maintenance, and back in.
 
 import { hostname } from 'node:os'
 import { type Drain, type DrainResponse, ServiceError } from '@quorate/client'
 import { pause } from '@quorate/client/base'
-import { CliError, type Command, plain, UsageError } from '@quorate/server/command-line'
-import { duration } from '@quorate/server/commands'
-import { addConnectionOptions, withClient } from './connection.ts'
-import type { Io } from './io.ts'
-import { GroupClient } from './status.ts'
+import { duration } from '../command-line/duration.ts'
+import { CliError, type Command, plain, UsageError } from '../command-line/index.ts'
+import { GroupClient } from './group-client.ts'
+import { noteInterruption, type Shell, withClient } from './shell.ts'
 
-const drainNotes = `
-The node takes no new runs of jobs, lets its running ones finish, and hands its leadership over. It still
-votes and serves clients, but /readyz fails. A run that needs this node waits for it, for as long as the
-missedFor of its job. Applications with handlers move to other nodes. The drain survives restarts, until
-"quorate node resume". Ctrl-C and --timeout cancel only the wait.
+const drainNotes = (cli: string): string => `
+The node takes no new work, lets its running work finish, and hands its leadership over. It still votes
+and serves clients, but /readyz fails. The drain survives restarts, until "${cli} node resume".
+Ctrl-C and --timeout cancel only the wait.
 
-Stopping or upgrading the service drains automatically, for up to 60 s. Use this command for longer jobs.`
+Stopping or upgrading the service drains automatically, for up to 60 s. Use this command for longer work.`
 
 const nodeHelp = 'node id or host name; default: the node on this host'
 
 /** Pause between two looks at a draining node, in milliseconds. */
 const lookMs = 500
-/** Maximum number of runs that one line names. */
+/** Maximum number of effects that one line names. */
 const namedMax = 5
 
-export function nodeCommands(cli: Command, io: Io): void {
+export function nodeCommands(cli: Command, shell: Shell): void {
   const group = cli.command('node').description('drain a node for maintenance, and resume it')
 
   group
@@ -37,16 +35,20 @@ export function nodeCommands(cli: Command, io: Io): void {
       duration,
     )
     .option('--json', 'print one JSON object for each change')
-    .addHelpText('after', drainNotes)
+    .addHelpText('after', drainNotes(shell.name))
     .action((given, { json = false, timeout: timeoutMs = Number.POSITIVE_INFINITY }, self) =>
       withClient(
         GroupClient,
         self,
-        io,
+        shell,
         async (client) => {
           const endMs = performance.now() + timeoutMs
           const first = await client.admin.submit.drain({ node: await findNode(client, given) })
-          await followDrain(client, first, { json, endMs }, io)
+          using _ = noteInterruption(
+            shell,
+            `Node ${first.node} stays drained. To undo this: ${shell.name} node resume ${first.node}`,
+          )
+          await followDrain(client, first, { json, endMs }, shell)
         },
         { role: 'reader', prefixes: null },
       ),
@@ -58,15 +60,15 @@ export function nodeCommands(cli: Command, io: Io): void {
     .argument('[node]', nodeHelp)
     .option('--json', 'print the response as JSON')
     .action((given, { json }, self) =>
-      withClient(GroupClient, self, io, async (client) => {
+      withClient(GroupClient, self, shell, async (client) => {
         const response = await client.admin.submit.resume({ node: await findNode(client, given) })
         const outcome =
           response.drain === null ? 'is resumed' : 'is stopping, and takes work after its next start'
-        await io.out(json ? JSON.stringify(response) : `Node ${response.node} ${outcome}`)
+        await shell.out(json ? JSON.stringify(response) : `Node ${response.node} ${outcome}`)
       }),
     )
 
-  for (const each of group.commands) addConnectionOptions(each)
+  for (const each of group.commands) shell.addConnectionOptions(each)
 }
 
 /**
@@ -93,29 +95,26 @@ async function followDrain(
   client: GroupClient,
   first: DrainResponse,
   { json, endMs }: { readonly json: boolean; readonly endMs: number },
-  io: Io,
+  shell: Shell,
 ): Promise<void> {
   const { node } = first
   let printed = ''
   for (let response = first; ; ) {
     const { drain } = response
     if (drain?.until !== 'resume') throw new CliError(1, `Node ${node} was resumed before it was drained`)
-    const work = describeWork(drain)
+    const work = describeWork(drain, shell)
     const text =
       work === ''
-        ? `Node ${node} is drained. To undo this: quorate node resume ${node}`
+        ? `Node ${node} is drained. To undo this: ${shell.name} node resume ${node}`
         : `Node ${node} is draining. Waiting for ${work}`
     const line = json ? JSON.stringify(response) : plain(text)
-    if (line !== printed) await io.out(line)
+    if (line !== printed) await shell.out(line)
     printed = line
     if (work === '') return
     if (performance.now() >= endMs)
-      throw new CliError(
-        1,
-        `Node ${node} is still at work, and continues to drain. Wait, or stop its runs with "quorate job stop"`,
-      )
-    await pause(Math.min(lookMs, endMs - performance.now()), io.signal)
-    io.signal.throwIfAborted()
+      throw new CliError(1, `Node ${node} is still at work, and continues to drain. Wait, or stop that work`)
+    await pause(Math.min(lookMs, endMs - performance.now()), shell.signal)
+    shell.signal.throwIfAborted()
     // The drain is recorded, so an outage of the group only prolongs the wait.
     response = await client.admin.query.getDrain({ node }).catch((error) => {
       if (error instanceof ServiceError && error.code === 'unavailable') return response
@@ -124,16 +123,10 @@ async function followDrain(
   }
 }
 
-/** Returns whether a string names the run of a job that has started this command. It would wait for itself. */
-export function namesOwnRun(text: string): boolean {
-  const { QUORATE_RUN: run, QUORATE_JOB: job } = process.env
-  return run !== undefined && text.includes(`run ${run} of ${job}`)
-}
-
 /** Names the work of a draining node; empty if there is none. */
-function describeWork({ effects: all, isLeading }: Drain): string {
-  const effects = all.filter((key) => !namesOwnRun(key))
-  const runs = effects.slice(0, namedMax).map((key) => key.replace(/^jobs\//, ''))
+function describeWork({ effects: all, isLeading }: Drain, { nameEffects }: Shell): string {
+  const effects = nameEffects?.(all) ?? all
+  const named = effects.slice(0, namedMax)
   const more = effects.length > namedMax ? [`${effects.length - namedMax} more`] : []
-  return [...runs, ...more, ...(isLeading ? ['the handover of its leadership'] : [])].join(', ')
+  return [...named, ...more, ...(isLeading ? ['the handover of its leadership'] : [])].join(', ')
 }

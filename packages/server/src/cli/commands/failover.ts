@@ -12,10 +12,11 @@ import {
   prepareAdminCall,
   type SingleCall,
 } from '@quorate/client/base'
-import { plain } from '@quorate/server/command-line'
-import type { NodeOptions } from '@quorate/server/command-line/nodes'
-import { generateToken, hashToken } from '@quorate/server/commands'
-import type { Io } from './io.ts'
+import { generateToken, hashToken } from '../../access/tokens.ts'
+import { cliName } from '../../service/cli-name.ts'
+import { plain } from '../command-line/index.ts'
+import type { Io } from '../command-line/io.ts'
+import type { NodeOptions } from '../command-line/nodes.ts'
 import { peerHint, probeAny } from './probe.ts'
 
 /** How long to wait for one node, and how long to pause after all have failed, in milliseconds. */
@@ -107,7 +108,7 @@ export class Failover implements AsyncDisposable {
     if (!hasPeers || this.#hasWarned) return
     const peers = this.#others.filter(({ url }) => url !== ownUrl)
     if (peers.length === 0)
-      return this.#warnOnce('That needs TLS on another node, at its own URL: see "quorate tls enable"')
+      return this.#warnOnce(`That needs TLS on another node, at its own URL: see "${cliName()} tls enable"`)
     const { signal } = this.#stop
     const failure = await probeAny(peers, {
       ...prepareAdminCall('queries', 'identity', undefined).request,

@@ -1,40 +1,39 @@
-// `quorate events`: what has happened in the group, as one of its nodes has seen it.
+// The command `events`: what has happened in the group, as one of its nodes has seen it.
 
 import type { GroupEvent } from '@quorate/client'
-import { type Command, InvalidArgumentError, plain } from '@quorate/server/command-line'
-import { addConnectionOptions, withClient } from './connection.ts'
-import type { Io } from './io.ts'
-import { GroupClient } from './status.ts'
+import { type Command, InvalidArgumentError, plain } from '../command-line/index.ts'
+import { GroupClient } from './group-client.ts'
+import { type Shell, withClient } from './shell.ts'
 
-const notes = `
+const notes = (cli: string): string => `
 Kinds: ring, round, quorum, transfer, voters, node-list, drain, migration, settings, run, effect, problem and
 warning. A node keeps the last 100 events of each kind since its start. Its log has all of them:
-journalctl --unit=quorate`
+journalctl --unit=${cli}`
 
-export function eventsCommand(cli: Command, io: Io): void {
+export function eventsCommand(cli: Command, shell: Shell): void {
   const command = cli
     .command('events')
     .description('show what has happened: changes of the ring, transfers, failed runs and more')
     .argument('[kind...]', 'show only these kinds', addKind)
     .option('-f, --follow', 'then show new events, until Ctrl-C')
     .option('--json', 'print one JSON object for each event')
-    .addHelpText('after', notes)
+    .addHelpText('after', notes(shell.name))
     .action((kinds = [], { follow: isFollowing, json }, self) =>
       withClient(
         GroupClient,
         self,
-        io,
+        shell,
         async (client) => {
           for await (const event of isFollowing
-            ? followEvents(client, io.signal)
+            ? followEvents(client, shell.signal)
             : await client.admin.query.timeline())
             if (kinds.length === 0 || kinds.includes(event.kind))
-              await io.out(json ? JSON.stringify(event) : formatEvent(event))
+              await shell.out(json ? JSON.stringify(event) : formatEvent(event))
         },
         isFollowing && { role: 'reader', prefixes: null },
       ),
     )
-  addConnectionOptions(command)
+  shell.addConnectionOptions(command)
 }
 
 function addKind(kind: string, earlier: readonly string[] = []): string[] {

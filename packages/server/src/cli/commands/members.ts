@@ -1,14 +1,12 @@
-// `quorate members`: lists the nodes of the group, and changes which of them vote.
+// The command `members`: lists the nodes of the group, and changes which of them vote.
 
 import type { NodeReport, Status, VotersResponse } from '@quorate/client'
 import { pause } from '@quorate/client/base'
-import { type Command, plain, table, UsageError } from '@quorate/server/command-line'
-import { showStatus, stateText } from '@quorate/server/commands'
-import { shellOf } from './access.ts'
-import { addConnectionOptions, withClient } from './connection.ts'
-import type { Io } from './io.ts'
+import { type Command, plain, table, UsageError } from '../command-line/index.ts'
+import { GroupClient, type VotersRequest } from './group-client.ts'
 import { findNode } from './node.ts'
-import { GroupClient, type VotersRequest } from './status.ts'
+import { type Shell, withClient } from './shell.ts'
+import { showStatus, stateText } from './status.ts'
 
 const notes = `
 Up to five nodes of corosync.conf become voters automatically. The others are standbys, which have all data
@@ -19,7 +17,7 @@ after an interruption. To add and remove hosts, see "quorate cluster".`
 /** Pause between two looks at nodes that catch up, in milliseconds. */
 const lookMs = 500
 
-export function membersCommands(cli: Command, io: Io): void {
+export function membersCommands(cli: Command, shell: Shell): void {
   const group = cli
     .command('members')
     .description('list the nodes of the group, and change its voters')
@@ -27,7 +25,7 @@ export function membersCommands(cli: Command, io: Io): void {
 
   showStatus(
     group.command('ls', { isDefault: true }).description('list the nodes (the default)'),
-    shellOf(io),
+    shell,
     listText,
   )
 
@@ -42,25 +40,29 @@ export function membersCommands(cli: Command, io: Io): void {
   changeCommand('add', 'let standbys vote; waits until they have caught up')
     .argument('<node...>', 'node ids or host names')
     .action((add, options, self) =>
-      withClient(GroupClient, self, io, (client) => change(client, { add, remove: [], ...options }, io)),
+      withClient(GroupClient, self, shell, (client) =>
+        change(client, { add, remove: [], ...options }, shell),
+      ),
     )
 
   changeCommand('remove', 'take the vote from nodes, which may be down')
     .argument('<node...>', 'node ids or host names')
     .action((remove, options, self) =>
-      withClient(GroupClient, self, io, (client) => change(client, { add: [], remove, ...options }, io)),
+      withClient(GroupClient, self, shell, (client) =>
+        change(client, { add: [], remove, ...options }, shell),
+      ),
     )
 
   changeCommand('replace', "give a voter's place to a standby, in one change")
     .argument('<old-node>', 'node id or host name of the voter, which may be down')
     .argument('<new-node>', 'node id or host name of the standby')
     .action((old, added, options, self) =>
-      withClient(GroupClient, self, io, (client) =>
-        change(client, { add: [added], remove: [old], ...options }, io),
+      withClient(GroupClient, self, shell, (client) =>
+        change(client, { add: [added], remove: [old], ...options }, shell),
       ),
     )
 
-  for (const each of group.commands.slice(1)) addConnectionOptions(each)
+  for (const each of group.commands.slice(1)) shell.addConnectionOptions(each)
 }
 
 interface Order {
@@ -72,7 +74,7 @@ interface Order {
 }
 
 /** Changes the voters, and prints the progress. */
-async function change(client: GroupClient, order: Order, io: Io): Promise<void> {
+async function change(client: GroupClient, order: Order, shell: Shell): Promise<void> {
   const { dryRun = false, json = false } = order
   const request = {
     add: await findAll(client, order.add),
@@ -82,7 +84,7 @@ async function change(client: GroupClient, order: Order, io: Io): Promise<void> 
   let printed = ''
   const print = async (response: VotersResponse, text: string): Promise<void> => {
     const line = json ? JSON.stringify(response) : plain(text)
-    if (line !== printed) await io.out(line)
+    if (line !== printed) await shell.out(line)
     printed = line
   }
   await checkReplaced(client, request)
@@ -91,8 +93,8 @@ async function change(client: GroupClient, order: Order, io: Io): Promise<void> 
     const { nodes } = await client.status()
     const waiting = nodes.filter(({ node }) => response.waitingFor.includes(node))
     if (waiting.length > 0) await print(response, waiting.map(progressText).join('. '))
-    await pause(lookMs, io.signal)
-    io.signal.throwIfAborted()
+    await pause(lookMs, shell.signal)
+    shell.signal.throwIfAborted()
     // The node's log has an audit of each request, so a long transfer is followed in the status.
     const isBusy = waiting.some(({ state }) => state === 'catching-up')
     if (!isBusy) response = await client.changeVoters(request)

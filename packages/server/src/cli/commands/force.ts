@@ -1,4 +1,4 @@
-// `quorate force`: lets a group continue without nodes that are lost for good. It uses the operator socket of a node.
+// The command `force`: lets a group continue without nodes that are lost for good. It uses the operator socket of a node.
 
 import { pathToFileURL } from 'node:url'
 import type { ForcedGroup } from '@quorate/client'
@@ -13,12 +13,12 @@ import {
   readEnvironment,
   UsageError,
   wholeNumber,
-} from '@quorate/server/command-line'
-import { announceWait, operatorSocket } from './connection.ts'
-import type { Io } from './io.ts'
-import { quote } from './job/shell-words.ts'
+} from '../command-line/index.ts'
+import { defaultSocket } from '../command-line/nodes.ts'
+import { quote } from '../command-line/shell-words.ts'
+import { announceWait, type Shell } from './shell.ts'
 
-const notes = `
+const notes = (cli: string): string => `
 CONFIRMED CHANGES CAN BE LOST if only the missing nodes have them, or if the node in --log-of lacks them.
 First try to start the missing nodes, or to restore the network to them. If they are lost for good, make
 sure that they cannot continue as a separate group. Then run this command on one of the other nodes.
@@ -27,9 +27,9 @@ Never run it on a host that was removed from the group: if it returns, its old d
 The node first asks the missing nodes. It stops if one has a majority, or responds but cannot be verified.
 It names those that it could not ask: their silence proves nothing.
 
-While the group has a majority, use "quorate members" instead: it changes the voters, and loses nothing.`
+While the group has a majority, use "${cli} members" instead: it changes the voters, and loses nothing.`
 
-export function forceCommand(cli: Command, io: Io): void {
+export function forceCommand(cli: Command, shell: Shell): void {
   cli
     .command('force')
     .description('continue without a majority that is lost for good')
@@ -44,17 +44,17 @@ export function forceCommand(cli: Command, io: Io): void {
     .option('--json', 'print the response of the node as JSON')
     .addOption(
       readEnvironment(
-        new Option('--operator <path>', 'socket file that the node has opened with serve --operator'),
-      ).default(operatorSocket),
+        new Option('--operator <path>', 'socket file that the node has opened with --operator'),
+      ).default(defaultSocket(shell.group)),
     )
-    .addHelpText('after', notes)
+    .addHelpText('after', notes(shell.name))
     .action(async ({ missing, voters, logOf, split, operator, json: asJson }) => {
       if (missing === undefined && voters === undefined && logOf === undefined)
         throw new UsageError('Name the lost nodes with --missing, and the voters that remain with --voters.')
-      using _ = announceWait(io, () => 'the remaining nodes to carry out the order')
-      const response = await send(operator, { missing, voters, logOf, split }, io.signal)
-      for (const warning of response.warnings) io.problem(plain(`Warning: ${warning}`))
-      await io.out(asJson ? JSON.stringify(response) : describe(response))
+      using _ = announceWait(shell, () => 'the remaining nodes to carry out the order')
+      const response = await send(operator, { missing, voters, logOf, split }, shell)
+      for (const warning of response.warnings) shell.problem(plain(`Warning: ${warning}`))
+      await shell.out(asJson ? JSON.stringify(response) : describe(response))
     })
 }
 
@@ -71,8 +71,9 @@ const responseTimeoutMs = 25_000
 async function send(
   path: string,
   order: ForceOrder & { split: true | undefined },
-  signal: AbortSignal,
+  shell: Shell,
 ): Promise<ForcedGroup> {
+  const { signal } = shell
   const node = new Node(`unix:${pathToFileURL(path).pathname}`)
   const { request, read } = prepareAdminCall('commands', 'force', order)
   const response = await node.attempt({ ...request, responseTimeoutMs, signal })
@@ -83,7 +84,7 @@ async function send(
       `No node responds at ${path}: ${response.message}. Run this as root on a host of the group`,
     )
   const failure = failureOf(response)
-  if (failure !== null) throw new CliError(1, explain(failure, path))
+  if (failure !== null) throw new CliError(1, explain(failure, path, shell))
   return read(response)
 }
 
@@ -94,17 +95,17 @@ interface Failure {
 }
 
 /** Returns the message of a failure, with the command that the node at `path` suggests instead. */
-const explain = ({ message, order }: Failure, path: string): string =>
+const explain = ({ message, order }: Failure, path: string, { name, group }: Shell): string =>
   order === undefined
     ? plain(message)
-    : `${message}:\n  ${quote(['quorate', 'force', ...optionsOf(order, path)])}`
+    : `${message}:\n  ${quote([name, 'force', ...optionsOf(order, path === defaultSocket(group) ? '' : path)])}`
 
-function optionsOf({ missing = [], voters = [], logOf }: ForceOrder, path: string): string[] {
+function optionsOf({ missing = [], voters = [], logOf }: ForceOrder, operator: string): string[] {
   const options = {
     missing: missing.join(),
     voters: voters.join(),
     'log-of': `${logOf ?? ''}`,
-    operator: path === operatorSocket ? '' : path,
+    operator,
   }
   return Object.entries(options).flatMap(([name, value]) => (value === '' ? [] : [`--${name}`, value]))
 }

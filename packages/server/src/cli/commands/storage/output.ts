@@ -1,9 +1,10 @@
 // Results of the commands for data directories, as objects and as text.
 
 import type { StorageOwner, StorageRecord } from '@quorate/core/ports'
-import { asJson, asText, describeBallot, endOf, type StateAt } from '@quorate/core/tools'
-import { table } from '@quorate/server/command-line'
+import { asJson, asText, describeBallot, endOf, type StateAt, type UpgradeCheck } from '@quorate/core/tools'
 import type { BackupSummary } from '@quorate/storage'
+import { cliName } from '../../../service/cli-name.ts'
+import { table } from '../../command-line/index.ts'
 import type { Source } from './source.ts'
 
 interface Inspection {
@@ -103,7 +104,7 @@ export function restoreText({ path, owner, voters, group, index }: RestoredStora
     `voters ${votersText(voters)}`,
     `The group keeps this policy. Each node needs it, too: QUORATE_POLICY=${voters.policy}`,
     `${start} Never start a replica of the old group again.`,
-    'Warning: tokens and certificates that were revoked after this backup are valid again. Check "quorate token ls".',
+    `Warning: tokens and certificates that were revoked after this backup are valid again. Check "${cliName()} token ls".`,
   ].join('\n')
 }
 
@@ -120,6 +121,16 @@ export function replayText(
     `version ${versions.machine}`,
   ]
   return `${head.join(', ')}\n${asText(state)}`
+}
+
+export function checkText({ replayed, from, to }: UpgradeCheck): string {
+  const migration =
+    from === to ? `needs no migration of version ${to}` : `migrates it from version ${from} to ${to}`
+  const replay =
+    replayed === 0
+      ? 'The data has no log, so no reducer has run'
+      : `Entries that it has replayed: ${count(replayed)}`
+  return `This build opens the data, and ${migration}.\n${replay}.`
 }
 
 /** Converts cluster time to the date and time of the replica's own clock. Returns `-` before the first entry. */

@@ -1,12 +1,11 @@
-// The commands for the storage of a stopped replica: inspect, log, replay and restore. Also `backup`, which reads such a
+// The commands for the storage of a stopped replica: inspect, log, replay, check and restore. Also `backup`, which reads such a
 // data directory or asks a running group.
 
 import { isatty } from 'node:tty'
-import { type Command, nodeids, Option, UsageError, wholeNumber } from '@quorate/server/command-line'
-import { addConnectionOptions } from '../connection.ts'
-import type { Io } from '../io.ts'
+import { type Command, nodeids, Option, UsageError, wholeNumber } from '../../command-line/index.ts'
+import type { Shell } from '../shell.ts'
 
-const loadTools = () => import('./actions.ts')
+export const loadStorageActions = (): Promise<typeof import('./actions.ts')> => import('./actions.ts')
 
 const archiveOption = [
   '--archive <k>',
@@ -18,7 +17,12 @@ const backupNotes = `
 The backup contains every change that was confirmed before this command started. The group works on meanwhile.
 Run the command as root on a host of the group, or give it the access token of an operator.`
 
-export function backupCommand(cli: Command, io: Io): void {
+const checkNotes = `
+Run it with a new build before an upgrade, for example in CI. It needs no Corosync, and exits with 1 if a
+node would not start, or the group would not switch to the new version. The backup of a running group has
+only the state. To find changed reducers, too, use one of "backup --storage", which also has the log.`
+
+export function backupCommand(cli: Command, shell: Shell): void {
   const command = cli
     .command('backup')
     .description('write a backup of the running group')
@@ -39,15 +43,15 @@ export function backupCommand(cli: Command, io: Io): void {
       if (file === '-' && options.json)
         throw new UsageError('--json needs a file, because - prints the backup.')
       if (file === '-' && isatty(1)) throw new UsageError('A backup is binary. Redirect it, or name a file.')
-      const { backUpGroup, backUpStorage } = await loadTools()
+      const { backUpGroup, backUpStorage } = await loadStorageActions()
       await (storage === undefined
-        ? backUpGroup(self, file, options, io)
-        : backUpStorage(storage, file, options, io))
+        ? backUpGroup(self, file, options, shell)
+        : backUpStorage(storage, file, options, shell))
     })
-  addConnectionOptions(command)
+  shell.addConnectionOptions(command)
 }
 
-export function storageCommands(cli: Command, io: Io): void {
+export function storageCommands(cli: Command, shell: Shell): void {
   const reading = (name: string, description: string) =>
     cli
       .command(name)
@@ -57,7 +61,7 @@ export function storageCommands(cli: Command, io: Io): void {
       .option(...archiveOption)
 
   reading('inspect', 'show what the storage contains').action(async (dir, options) =>
-    (await loadTools()).inspect(dir, options, io),
+    (await loadStorageActions()).inspect(dir, options, shell),
   )
 
   reading('log', 'print the log, one line for each entry')
@@ -66,21 +70,20 @@ export function storageCommands(cli: Command, io: Io): void {
     .action(async (dir, options) => {
       const { from = 0, to = Number.POSITIVE_INFINITY } = options
       if (from > to) throw new UsageError(`--from ${from} is after --to ${to}.`)
-      await (await loadTools()).printLog(dir, options, io)
+      await (await loadStorageActions()).printLog(dir, options, shell)
     })
 
   reading('replay', 'print the state after an entry of the log')
-    .option(
-      '--machine <file>',
-      'module that exports the machine: .js, .mjs, .ts or .mts; default: the machine of quorate serve',
-    )
-    .option('--export <name>', 'name of the exported machine, if the module has several')
     .option(
       '--to <n>',
       'last entry; default: the last one that the replica knew to be committed',
       wholeNumber(),
     )
-    .action(async (dir, options) => (await loadTools()).replay(dir, options, io))
+    .action(async (dir, options, self) => (await loadStorageActions()).replay(self, dir, options, shell))
+
+  reading('check', 'test that this build can open, replay and migrate the data; changes nothing')
+    .addHelpText('after', checkNotes)
+    .action(async (dir, options, self) => (await loadStorageActions()).check(self, dir, options, shell))
 
   cli
     .command('restore')
@@ -106,6 +109,6 @@ export function storageCommands(cli: Command, io: Io): void {
     )
     .option('--group <name>', 'name of the group; default: that of the backup')
     .action(async (file, dir, { node: nodeid, ...options }) =>
-      (await loadTools()).restoreBackup(file, dir, { nodeid, ...options }, io),
+      (await loadStorageActions()).restoreBackup(file, dir, { nodeid, ...options }, shell),
     )
 }

@@ -1,0 +1,163 @@
+// The operator's commands in the CLI of a user's service. The tests of `quorate` have the details of each.
+
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { defineMachine, type Machine, MemoryNetwork, openReplica } from '@quorate/core'
+import { openStorage } from '@quorate/storage'
+import { test } from 'uvu'
+import { equal, is, match, not, ok } from 'uvu/assert'
+import { DevGroup, defineService } from '../../index.ts'
+import { setCliName } from '../../service/cli-name.ts'
+import { type AnyCommand, type Io, runWithIo } from '../command-line/index.ts'
+import { serveCommand } from '../serve.ts'
+import { addVerbs } from '../verbs.ts'
+
+const v1 = defineMachine({
+  name: 'mail',
+  version: 1,
+  initial: () => ({ sent: 0 }),
+  effects: { deliver: { done(_state, _input: null) {} } },
+  reducers: {
+    count: (state) => void state.sent++,
+    send: (_state, _input: null, ctx) => void ctx.start('letter', 'deliver', null),
+  },
+})
+
+setCliName('mail')
+const folder = mkdtempSync(join(tmpdir(), 'quorate-commands-'))
+test.after(() => rmSync(folder, { recursive: true }))
+
+function createMail(machine: Machine, io: Partial<Io>): AnyCommand {
+  const service = defineService({ machine })
+  const cli = serveCommand({ service: () => service, name: 'mail', port: 8080, description: 'Mail.' })
+  addVerbs(cli, service, { port: 8080, group: 'mail' }, io as Io)
+  return cli
+}
+
+/** @param interruptAt Ctrl-C follows the first line that matches */
+async function mail(args: string[], machine: Machine = v1, interruptAt?: RegExp) {
+  const lines: string[] = []
+  const stop = new AbortController()
+  const problem = (line: string): void => {
+    lines.push(line)
+    if (interruptAt?.test(line)) stop.abort('SIGINT')
+  }
+  const io = { out: async (line: string) => problem(line), problem, signal: stop.signal }
+  const code = await runWithIo(createMail(machine, io), args, io as Io)
+  return { code, text: lines.join('\n') }
+}
+
+const listPaths = (command: AnyCommand): string[][] => [
+  [],
+  ...command.commands.flatMap((each) => listPaths(each).map((path) => [each.name(), ...path])),
+]
+
+const tree = createMail(v1, {})
+const foreignAdvice = new RegExp(
+  `quorate (${tree.commands.map((each) => each.name()).join('|')})\\b|(systemctl \\w+ |--unit=)quorate`,
+)
+
+test('no help names a command of quorate that the service has itself', async () => {
+  for (const path of listPaths(tree)) {
+    const { code, text } = await mail([...path, '--help'])
+    equal([path, code, foreignAdvice.exec(text)?.[0]], [path, 0, undefined])
+  }
+})
+
+test('no message in the code that other services run names such a command', () => {
+  const root = new URL('../../../../../', import.meta.url)
+  const packages = ['client/src', 'core/src', 'page/app', 'server/src', 'storage/src'].map(
+    (each) => `packages/${each}/`,
+  )
+  const files = [...packages, ...['jobs', 'locks', 'store'].map((each) => `services/${each}/src/`)]
+    .flatMap((place) => readdirSync(new URL(place, root), { recursive: true }).map((file) => place + file))
+    .filter((file) => /\.tsx?$/.test(file) && !file.includes('.test'))
+  ok(files.length > 100)
+  // A constant would get the name before `serve` sets it.
+  const constant = /^(export )?const (?:(?!=>).|\n(?= ))*cliName\(\)/m
+  const faulty = files.filter((file) => {
+    const code = readFileSync(new URL(file, root), 'utf8').replaceAll(/^\s*(\/\/|\/?\*).*/gm, '')
+    return foreignAdvice.test(code) || constant.test(code)
+  })
+  equal(faulty, [])
+})
+
+test('Ctrl-C in "node drain" says that the node stays drained', async () => {
+  let finish: (() => void) | undefined
+  const deliver = () => new Promise<void>((resolve) => (finish = resolve))
+  await using group = await DevGroup.open(defineService({ machine: v1, perform: { deliver } }), { log: null })
+  const { replica } = group.node(1)
+  for (const nodeid of [2, 3]) await replica.drain({ nodeid })
+  await replica.submit.send(null)
+  while (finish === undefined) await sleep(5)
+  const { code, text } = await mail(['node', 'drain', '1', '--url', group.url(1)], v1, /Waiting for letter/)
+  finish()
+  is(code, 130)
+  match(text, /stays drained.*mail node resume 1/)
+})
+
+test('a service backs itself up. Without a majority, its commands give only advice for its CLI', async () => {
+  await using group = await DevGroup.open(defineService({ machine: v1 }), { log: null })
+  await group.createToken('ann', { role: 'operator', token: 'secret' })
+  const connection = ['--url', group.url(1), '--token', 'secret']
+  await group.node(1).replica.submit.count()
+  const [backup, restored] = [join(folder, 'backup'), join(folder, 'restored')]
+  is((await mail(['backup', backup, ...connection])).code, 0)
+  match((await mail(['restore', backup, restored])).text, '"mail token ls"')
+  match((await mail(['replay', restored, '--json'])).text, '"sent":1')
+  match((await mail(['check', backup])).text, 'no reducer has run')
+
+  for (const nodeid of [2, 3]) await group.crash(nodeid)
+  while (group.node(1).replica.status.obstacle === null) await sleep(5)
+  match((await mail(['status', ...connection])).text, 'mail force --help')
+  const texts = await Promise.all(
+    listPaths(tree).map(async (path) => {
+      const command = path.reduce((at, word) => at.commands.find((each) => each.name() === word) ?? at, tree)
+      if (!command.options.some(({ long }) => long === '--url')) return ''
+      const given = command.registeredArguments.map((each) => (each.name() === 'file' ? `${backup}2` : '1'))
+      return (await mail([...path, ...given, ...connection], v1, /majority/)).text
+    }),
+  )
+  ok(texts.filter((text) => text.includes('majority')).length > 5)
+  for (const text of texts) not.match(text, /\?\w+=|Idempotency-Key|Authorization|replica\.\w|quorate /, text)
+})
+
+test('check fails for each build that could not take over the data', async () => {
+  const path = join(folder, 'storage')
+  const transport = new MemoryNetwork({ nodes: [1] }).node(1)
+  const storage = await openStorage({ path })
+  const replica = await openReplica({ machine: v1, group: 'mail', transport, storage, voters: [1] })
+  await replica.ready()
+  await replica.submit.count()
+  await replica.close()
+  const backup = `${path}.backup`
+  is((await mail(['backup', backup, '--storage', path])).code, 0)
+
+  const { definition } = v1
+  const next = (migrate: () => { sent: number }) =>
+    defineMachine({ ...definition, version: 2, previous: v1, migrate })
+  const edit = (name: string) =>
+    defineMachine({
+      ...definition,
+      version: 1,
+      reducers: { ...definition.reducers, [name]: () => undefined },
+    })
+  const cases: readonly [Machine, number, RegExp][] = [
+    [v1, 0, /needs no migration/],
+    [next(() => ({ sent: 0 })), 0, /from version 1 to 2/],
+    [next(() => JSON.parse('{')), 1, /migration.*JSON/],
+    [edit('count'), 1, /another state/],
+    [edit('added'), 1, /adds command 'added'/],
+    [defineMachine({ ...definition, version: 2 }), 1, /version 1/],
+    [defineMachine({ ...definition, version: 1, name: 'other' }), 1, /belongs to the machine 'mail'/],
+  ]
+  for (const [machine, expected, message] of cases) {
+    const { code, text } = await mail(['check', backup], machine)
+    match(text, message, text)
+    is(code, expected, text)
+  }
+})
+
+test.run()

@@ -1,0 +1,11 @@
+// The client of the commands `quorate cluster`.
+
+import type { ClusterOperations, ServiceClient } from '@quorate/client'
+import { connectThrough } from '@quorate/client/base'
+import { GroupClient } from '@quorate/server/commands'
+
+export class ClusterClient extends GroupClient {
+  readonly cluster: ServiceClient<ClusterOperations> = connectThrough(this.nodes, 'cluster', {
+    isStateless: true,
+  })
+}

@@ -1,0 +1,2 @@
+/** Port of a node, unless `--port` names another. */
+export const defaultPort = 8090
