@@ -5,7 +5,7 @@ import type { Node } from '../base/node.ts'
 import { pause } from '../base/nodes.ts'
 import { NoResponse } from '../base/transport.ts'
 import type { Commands } from './commands.ts'
-import { renewalPart } from './session-ttl.ts'
+import { renewalDelayMs } from './session-ttl.ts'
 
 /** A session that the service has just opened. */
 export interface Opening {
@@ -17,8 +17,6 @@ export interface Opening {
 
 /** Longest wait for a response, as a part of the usable time. If a node hangs, there is time to try two other nodes. */
 const responsePart = 1 / 5
-/** Pause before a retry, as a part of the usable time, and its maximum in milliseconds. */
-const retry = { part: 1 / 20, msMax: 500 }
 
 export class KeepAlive {
   /** The TTL that the service named last. */
@@ -46,23 +44,25 @@ export class KeepAlive {
     const { calls, lease } = this.#commands
     const { nodes } = calls
     const { signal } = lease
-    await pause(openedAtMs + this.#safeMs * renewalPart - performance.now(), signal)
+    await pause(renewalDelayMs(openedAtMs, this.#safeMs, true), signal)
     // If this loop renewed an ended lease, the locks would stay blocked for longer, although nobody uses them.
     while (!signal.aborted) {
       const { current: node } = nodes
+      const sentAtMs = performance.now()
       const responseTimeoutMs = Math.min(nodes.responseTimeoutMs, this.#safeMs * responsePart)
-      const isConfirmed = await Promise.race([this.#confirm(node), pause(responseTimeoutMs, signal)])
+      const isConfirmed = await Promise.race([
+        this.#confirm(node, sentAtMs),
+        pause(responseTimeoutMs, signal),
+      ])
       if (isConfirmed === undefined && !signal.aborted)
         nodes.leave(node, `no response in ${Math.round(responseTimeoutMs)} ms`)
-      const retryMs = Math.min(this.#safeMs * retry.part, retry.msMax)
-      await pause(isConfirmed === true ? this.#safeMs * renewalPart : retryMs, signal)
+      await pause(renewalDelayMs(sentAtMs, this.#safeMs, isConfirmed === true), signal)
     }
   }
 
   /** Asks a node to keep the session alive. Returns whether the group has confirmed it. */
-  async #confirm(node: Node): Promise<boolean> {
+  async #confirm(node: Node, sentAtMs: number): Promise<boolean> {
     const { calls, lease, session } = this.#commands
-    const sentAtMs = performance.now()
     const request = {
       ...calls.request('commands', 'keepAlive', { session }),
       responseTimeoutMs: this.#safeMs,

@@ -3,8 +3,15 @@
 /** Returns how long before the end of a session its holder stops, unless the holder has asked for another time. */
 export const defaultGraceMs = (ttlMs: number): number => Math.min(ttlMs / 3, 5_000)
 
-/** Holders renew a session after this part of the time for which they may use it. */
-export const renewalPart: number = 1 / 3
+/**
+ * Returns the time until the next renewal. Like the lease, it counts from when the last renewal was sent. So a slow
+ * response takes nothing from the time that is left for an outage.
+ *
+ * @param sentAtMs on the clock of `performance.now()`
+ * @param safeMs the TTL without the grace
+ */
+export const renewalDelayMs = (sentAtMs: number, safeMs: number, isConfirmed: boolean): number =>
+  sentAtMs + (isConfirmed ? safeMs / 3 : Math.min(safeMs / 20, 500)) - performance.now()
 
 /** The cost of a dead host. The group knows it from the timeouts of Corosync. */
 export interface Outage {

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { is, match, ok } from 'uvu/assert'
+import { equal, is, match, ok } from 'uvu/assert'
 import { type HeldLock, lockHolder } from './hold-lock.ts'
 import { type Context, nodesSuite } from './service.test-support.ts'
 
@@ -125,6 +125,34 @@ test('a node that is cut off loses its lock before another node gets it', async 
   while (!held.signal.aborted) await sleep(2)
   release()
   network.heal()
+})
+
+test('a lock survives failed renewals, and slow ones', async ({ nodes }) => {
+  const { replica } = nodes.node(1)
+  const { openSession, closeSession, acquire } = replica.submit
+  const survives = async (lock: string, disturb: (count: number) => unknown, count = 0): Promise<boolean> => {
+    const keepAlive = async (sessions: readonly string[]) => {
+      await disturb(++count)
+      return replica.submit.keepAlive(sessions)
+    }
+    const disturbed = {
+      submit: { openSession, closeSession, acquire, keepAlive },
+      status: replica.status,
+      get state() {
+        return replica.state
+      },
+      subscribe: () => () => {},
+    }
+    const { signal, release } = await lockHolder(disturbed as never, 15_000)(lock, 'test', never)
+    while (count < 3 && !signal.aborted) await sleep(20)
+    const isHeld = !signal.aborted
+    release()
+    return isHeld
+  }
+  // The holder may use its session for 10 s after it has sent a renewal.
+  const failing = survives('k', (count) => count < 3 && Promise.reject(new Error('overloaded')))
+  const slow = survives('l', (count) => count < 3 && sleep(3_200))
+  equal(await Promise.all([failing, slow]), [true, true])
 })
 
 test.run()

@@ -2,7 +2,7 @@
 
 import { randomUUID } from 'node:crypto'
 import { describeApplication, pause } from '@quorate/client/base'
-import { defaultGraceMs, renewalPart } from '@quorate/client/shared'
+import { defaultGraceMs, renewalDelayMs } from '@quorate/client/shared'
 import { type HeldLease, Rejection } from '@quorate/core'
 import { RenewableLease } from '@quorate/lease'
 import type { LockReplica } from '../machine/machine.ts'
@@ -84,14 +84,18 @@ async function keepAlive(
   renew: () => Promise<SessionLease>,
 ): Promise<void> {
   const graceMs = defaultGraceMs(firstTtlMs)
+  let sentAtMs = lease.expiresAtMs - firstTtlMs
+  let isConfirmed = true
   for (let ttlMs = firstTtlMs; ; ) {
-    await pause((ttlMs - graceMs) * renewalPart, lease.signal)
+    await pause(renewalDelayMs(sentAtMs, ttlMs - graceMs, isConfirmed), lease.signal)
     if (lease.signal.aborted) return
-    const sentAtMs = performance.now()
+    sentAtMs = performance.now()
     try {
       ttlMs = (await renew()).ttlMs
       lease.extend(sentAtMs + ttlMs)
+      isConfirmed = true
     } catch (error) {
+      isConfirmed = false
       // A rejection is final. Other errors may be temporary: try again until the lease ends automatically.
       if (error instanceof Rejection) lease.end(error)
     }
@@ -138,6 +142,7 @@ async function acquire(
     signal.addEventListener('abort', fail, { once: true })
     lost.addEventListener('abort', (event) => {
       stop()
+      signal.removeEventListener('abort', fail)
       fail(event)
     })
     look(select(replica.state))
