@@ -23,6 +23,7 @@ interface Note extends NonNullable<Setting['change']>, Pick<Setting, 'source'> {
 
 /** New values by property. `undefined` restores the default. */
 type Changes = ReadonlyMap<string, SettingValue | undefined>
+type Change = readonly [property: string, value: SettingValue | undefined]
 
 /** A value in the map that is not used. It stays there until somebody changes the setting. */
 interface RejectedValue extends ConfigProblem {
@@ -30,7 +31,7 @@ interface RejectedValue extends ConfigProblem {
   readonly note: Note | undefined
 }
 
-/** Pause before a starting node asks the group again, in milliseconds. */
+/** Pause before a node asks the group again, in milliseconds. */
 const retryMs = 1_000
 
 export class GroupSection implements Section, KeyFollower {
@@ -117,8 +118,10 @@ export class GroupSection implements Section, KeyFollower {
       if (this.#atStart !== null)
         this.#atStart = new Map([...this.#atStart].filter(([each]) => !changes.has(each)))
       this.#inFlight.add(changes)
+      // The default TTL of a lease is long enough to survive the failure of another host.
+      const untilMs = performance.now() + this.#host.replica.status.leaseMs
       this.#lastChange = this.#lastChange.then(async () => {
-        await this.#passOn(changes, source).catch((error) => this.#drop(changes, error))
+        await this.#passOn(changes, source, untilMs).catch((error) => this.#drop(changes, error))
         this.#inFlight.delete(changes)
         this.#writeBack()
       })
@@ -175,15 +178,40 @@ export class GroupSection implements Section, KeyFollower {
     await this.#submitValid(fresh, group, 'file')
   }
 
-  async #passOn(changes: Changes, source: 'map' | 'file'): Promise<void> {
-    // Without a majority, this read fails. So no command waits that could take effect by surprise later.
-    const group = await this.#readGroup()
+  /**
+   * Repeats a change until `untilMs`, because nobody who changes a map gets an error. It then gives up, so that the
+   * change does not take effect by surprise after a long outage.
+   */
+  async #passOn(changes: Changes, source: 'map' | 'file', untilMs: number): Promise<void> {
     // Another node has passed this value on before. This node may have missed that reload.
-    const isTaken = ([property, given]: [string, SettingValue | undefined]): boolean =>
+    const isTaken = ([property, given]: Change): boolean =>
+      source === 'file' &&
       given !== undefined &&
       this.#read(property, given).value === (this.#findNote(property)?.fromFile ?? null)
-    const fresh = source === 'file' ? new Map([...changes].filter((change) => !isTaken(change))) : changes
-    await this.#submitValid(fresh, group, source)
+    // The group's values when the first attempt failed. A retry does not overwrite what others have set since.
+    let before: Values | null = null
+    const isOvertaken = ([property, given]: Change, group: Values): boolean =>
+      before !== null && ![before[property], this.#read(property, given).value].includes(group[property])
+    let unconfirmed: QuorateError | undefined
+    for (;;) {
+      try {
+        // Without a majority, this read fails. So no command waits in the replica.
+        const group = await this.#readGroup()
+        const fresh = [...changes].filter((change) => !isTaken(change))
+        const overtaken = fresh.filter((change) => isOvertaken(change, group))
+        await this.#submitValid(new Map(fresh.filter((change) => !overtaken.includes(change))), group, source)
+        return this.#drop(
+          new Map(overtaken),
+          unconfirmed ?? 'Somebody else has changed the setting meanwhile',
+        )
+      } catch (error) {
+        if (!(error instanceof QuorateError) || isFault(error)) throw error
+        if (error.outcome === 'unknown') unconfirmed = error
+        if (this.#hasEnded || performance.now() >= untilMs) throw unconfirmed ?? error
+      }
+      before ??= this.#known
+      await pause(retryMs, this.#closing.signal)
+    }
   }
 
   async #submitValid(changes: Changes, group: Values, source: 'map' | 'file'): Promise<void> {

@@ -100,7 +100,7 @@ class Group {
     const url = action === 'get' ? '/queries/admin/setting' : `/commands/admin/${action}Setting`
     const response = await this.node(nodeid).app.inject({ method: 'POST', url, payload: { name, value } })
     const { result, error } = response.json<{ result: Setting; error?: { message: string } }>()
-    return { status: response.statusCode, ...result, error }
+    return { status: response.statusCode, ...result, ...(error && { error }) }
   }
 
   /** Waits until these nodes have the values in their states, and have written them into their maps. */
@@ -116,6 +116,10 @@ class Group {
         await until(() => this.node(nodeid).replica.state.config[name as keyof Config] === value)
         while (!(await isWritten(nodeid, name, value))) await sleep(5)
       }
+  }
+
+  get hasGivenUp(): boolean {
+    return this.lines.some((line) => /is dropped|is not confirmed/.test(line))
   }
 
   logs(line: RegExp): Promise<void> {
@@ -253,6 +257,38 @@ test('a change without a majority is reported and dropped, but settings of the n
   await group.node(3).replica.ready()
   await group.ask(3, 'set', 'high', 50)
   equal(group.node(3).replica.state.changes, [{ high: 50 }])
+})
+
+test('a change survives the stall that a failing host causes, and a slow round', async () => {
+  await using group = await Group.open({ 'http.deadlineMs': '500' })
+  await group.holds({ low: 1 })
+  const { network } = group
+  const outages = [
+    { start: () => network.withhold(3), end: () => network.release(3) },
+    { start: () => network.partition([[1, 2], [3]]), end: () => network.heal() },
+  ]
+  for (const [place, { start, end }] of outages.entries()) {
+    start()
+    group.map(3).change({ 'q.low': 7 + place })
+    // This request fails after the first attempt to pass the change on.
+    ok((await group.ask(3, 'set', 'high', 100)).status >= 503)
+    end()
+    await until(() => group.node(1).service.settings.get('low').value === 7 + place || group.hasGivenUp)
+    not(group.hasGivenUp, group.lines.join('\n'))
+    await group.holds({ low: 7 + place })
+  }
+})
+
+test('a change that has waited for a majority does not overwrite a later one', async () => {
+  await using group = await Group.open()
+  await group.holds({ low: 1 })
+  group.network.partition([[1, 2], [3]])
+  group.map(3).change({ 'q.low': 9 })
+  is((await group.ask(3, 'get', 'low')).status, 503)
+  await group.ask(1, 'set', 'low', 4)
+  group.network.heal()
+  await group.logs(/^3: The change of low to 9 is dropped/)
+  await group.holds({ low: 4 })
 })
 
 test('a refused value stays in the map with its reason, until the setting is changed on any node', async () => {
