@@ -119,6 +119,7 @@ test('a dead host ends no work on the others, before and after a reload to a lon
   const urls = (first: number) =>
     [first, 1, 2, 3].flatMap((nodeid) => ['--url', `http://10.0.0.${nodeid}:8090`])
   const commands = []
+  const messages: string[] = []
   await using client = jobClient(2)
   await using application = jobClient(3)
   const working = new AbortController()
@@ -131,7 +132,10 @@ test('a dead host ends no work on the others, before and after a reload to a lon
   for (let place = 0; place < count; place++) {
     const [lock, job] = [`work-lock-${place}`, `work-job-${place}`]
     const args = ['lock', 'run', lock, ...urls(1 + (place % 3)), '--', 'sh', '-c', waitFor('end', lock)]
-    commands.push(cluster.node(2 + (place % 2)).exec(process.execPath, [...quorate, ...args]))
+    // These commands run through all steps of the test, so the timeout of `exec` would kill them on a slow host.
+    const child = cluster.node(2 + (place % 2)).spawn(process.execPath, [...quorate, ...args])
+    child.stderr.on('data', (line) => messages.push(`${lock}: ${line}`))
+    commands.push(once(child, 'close'))
     const work = place % 5 === 0 ? { handler: 'handler' } : { command: waitFor('end', job) }
     await client.put(job, {
       ...work,
@@ -158,7 +162,8 @@ test('a dead host ends no work on the others, before and after a reload to a lon
     await until('each session was renewed, or has ended', async () =>
       (await sessions()).every(({ expiresAtMs, ttlMs }) => expiresAtMs - ttlMs > clusterTimeMs),
     )
-    is((await sessions()).length, count + count / 2)
+    const ended = (await runsOf(2, 'work-')).filter(({ endedMs }) => endedMs)
+    is((await sessions()).length, count + count / 2, JSON.stringify({ messages, ended }))
     await cluster.heal()
     await untilReady(2)
   }
@@ -172,7 +177,7 @@ test('a dead host ends no work on the others, before and after a reload to a lon
   await loseHost()
 
   open('end')
-  for (const { code, stderr } of await Promise.all(commands)) equal([code, stderr], [0, ''])
+  equal([await Promise.all(commands), messages], [Array(count).fill([0, null]), []])
   await until('all runs have ended', async () => (await runsOf(2, 'work-')).every(({ endedMs }) => endedMs))
   equal(
     (await runsOf(2, 'work-')).map(({ status, attempt }) => [status, attempt]),

@@ -118,7 +118,8 @@ async function members<Result>(nodeid: number, ...args: readonly (string | numbe
   const { stdout, stderr } = await cluster
     .node(nodeid)
     .exec(process.execPath, [...words, '--url', `unix:${socketOn(nodeid)}`], { timeoutMs: hangLimitMs })
-  is(stderr, '')
+  // On a busy host, a response can take long enough for a message about the wait.
+  is(stderr.replaceAll(/^Waiting for .*\n/gm, ''), '')
   return JSON.parse(stdout.trim().split('\n').at(-1) ?? '')
 }
 

@@ -31,20 +31,28 @@ const lossesPerTest = 100
 const seedsPerTest = 4
 const steps = 1500
 
-/** A run with this seed archives a state, which few runs do. */
-const firstSeed = 8
-
 const seedsOf = (number: number): number[] =>
   Array.from({ length: seedsPerTest }, (_, place) => firstSeed + number * seedsPerTest + place)
 
 /** Returns the disks of a run. Each disk is a list of lives, one for each process that used it. */
 function disksOf(seed: number): (readonly DiskLife[])[] {
   const diskLives: DiskLife[][] = []
-  playProtocol({ seed, steps, disks: true, diskLives })
+  playProtocol({ seed, steps, disks: true, operator: 'hasty', diskLives })
   return diskLives.map((lives) => lives.map((life) => ({ ...life, writes: life.writes.map(owned) })))
 }
 
 const owned = (write: StorageWrite): StorageWrite => (write.chunk === undefined ? { owner, ...write } : write)
+
+const writesOf = (seed: number): StorageWrite[] =>
+  disksOf(seed).flatMap((lives) => lives.flatMap((life) => life.writes))
+
+/** Few runs archive a state, and each change of the simulator makes them other ones. */
+function findArchivingSeed(): number {
+  for (let seed = 1; seed <= 200; seed++) if (writesOf(seed).some((write) => 'archive' in write)) return seed
+  throw new Error('None of 200 simulated runs archives a state')
+}
+
+const firstSeed = findArchivingSeed()
 
 /** Makes the writes of one simulated process. Reports how many are confirmed. */
 async function runLife(
@@ -151,10 +159,7 @@ for (let number = 0; number < losses / lossesPerTest; number++) {
 }
 
 test('the writes of the first seeds use every field of StorageWrite', () => {
-  const writes = seedsOf(0)
-    .flatMap(disksOf)
-    .flat()
-    .flatMap((life) => life.writes)
+  const writes = seedsOf(0).flatMap(writesOf)
   const kinds = ['append', 'archive', 'begin', 'chunk', 'forget', 'owner', 'record', 'snapshot', 'truncate']
   assert.equal([...new Set(writes.flatMap((write) => Object.keys(write)))].sort(), kinds)
 })
