@@ -219,4 +219,11 @@ test('strangers that send garbage, nothing or a slow handshake get no data, and 
   assert.is(b.stderr, '')
 })
 
+test('the connection uses the link with the highest priority', async () => {
+  cluster.configure((conf) => conf.set('totem.interface.1.knet_link_priority', 5))
+  await cluster.node(1).reload()
+  await joinPair()
+  assert.match(await shell(1, 'ss -Htn state established'), '[fd00::2]')
+})
+
 test.run()

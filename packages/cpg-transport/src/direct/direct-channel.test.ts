@@ -214,4 +214,20 @@ test('frames may be split anywhere, and one that is too long closes the connecti
   equal([received.length, socket.destroyed], [3, true])
 })
 
+test('a member stays on the first link if the peer rejects it, because its announcement is late', async () => {
+  const dialed: number[] = []
+  const endpoints: Endpoint[] = []
+  for (const link of [0, 1]) {
+    const server = createServer({}).on('connection', () => dialed.push(link))
+    opened.push(server)
+    await once(server.listen(0, '127.0.0.1'), 'listening')
+    endpoints.push({ host: '127.0.0.1', port: (server.address() as AddressInfo).port })
+  }
+  const { channel } = await Node.open(1)
+  channel.announced(members[1] as Member, { publicKey: new KeyPair().publicKey, endpoints })
+  // A link that keeps failing is given up nevertheless.
+  await until(() => dialed.includes(1))
+  equal(dialed.slice(0, 4), [0, 0, 0, 0])
+})
+
 test.run()

@@ -10,6 +10,9 @@ import { Acceptor, KeyPair } from './tls.ts'
 /** Interval of heartbeats. */
 const tickMs = 1000
 
+/** Corosync's default of `knet_link_priority`. */
+const defaultLinkPriority = 1
+
 interface DirectChannelOptions {
   readonly self: Member
   readonly messageBytesMax: number
@@ -123,12 +126,21 @@ export class DirectChannel {
   }
 }
 
-/** Returns the IP addresses of this node's links, in their order. Corosync has already resolved any host names. */
+/** Returns the IP addresses of this node's links, in the order in which Corosync prefers them. */
 export async function readLinkAddresses(nodeid: number): Promise<string[]> {
   await using cmap = await CmapConnection.open({}, { autoDispatch: false })
-  // The value looks like `r(0) ip(10.0.0.1) r(1) ip(10.1.0.1)`.
+  // The value looks like `r(0) ip(10.0.0.1) r(1) ip(10.1.0.1)`. Corosync has already resolved any host names.
   const links = await cmap.getOnThread(`runtime.members.${nodeid}.ip`, 'string')
-  return links.match(/(?<=ip\()[^)]+/g) ?? []
+  const keys = await cmap.keysOnThread('totem.interface.')
+  const found: { address: string; priority: number }[] = []
+  for (const [, link, address = ''] of links.matchAll(/r\((\d+)\) ip\(([^)]+)\)/g)) {
+    const key = `totem.interface.${link}.knet_link_priority`
+    found.push({
+      address,
+      priority: keys.includes(key) ? await cmap.getOnThread(key, 'uint8') : defaultLinkPriority,
+    })
+  }
+  return found.sort((a, b) => b.priority - a.priority).map(({ address }) => address)
 }
 
 function warnOfNoPort(error: Error): undefined {

@@ -7,6 +7,8 @@ import { type Client, dial } from './tls.ts'
 /** The first retry comes soon, because the peer may be about to receive our announcement. */
 const redialMsMin = 20
 const redialMsMax = 2000
+/** Number of failed handshakes after which the next link is tried. */
+const rejectionsMax = 6
 
 interface PeerOptions {
   readonly member: Member
@@ -37,19 +39,23 @@ export class Peer implements Client {
     this.#options = options
   }
 
-  /** Keeps a connection open until `close`. Tries the endpoints in turn, starting with the first. */
-  dial(endpoints: readonly Endpoint[], identity: string, failures = 0): void {
-    const socket = dial(endpoints[failures % endpoints.length] as Endpoint, identity, this.psk)
-    let nextFailures = failures + 1
+  /** Keeps a connection open until `close`. Tries the endpoints in turn, starting with the preferred first one. */
+  dial(endpoints: readonly Endpoint[], identity: string, failures = 0, place = 0): void {
+    const socket = dial(endpoints[place % endpoints.length] as Endpoint, identity, this.psk)
+    let next = { failures: failures + 1, place: place + 1 }
     this.#use(socket)
+    socket.on('connect', () => {
+      // This link works, even if the peer rejects us because it does not have our announcement yet.
+      if (failures < rejectionsMax) next.place = place
+    })
     socket.on('secureConnect', () => {
-      nextFailures = 0
+      next = { failures: 0, place: 0 }
       this.#setConnected(true)
     })
     socket.on('close', () => {
       if (this.#closed) return
-      const delayMs = Math.min(redialMsMin * 2 ** nextFailures, redialMsMax)
-      this.#redial = setTimeout(() => this.dial(endpoints, identity, nextFailures), delayMs)
+      const delayMs = Math.min(redialMsMin * 2 ** next.failures, redialMsMax)
+      this.#redial = setTimeout(() => this.dial(endpoints, identity, next.failures, next.place), delayMs)
     })
   }
 
