@@ -42,6 +42,18 @@ test('cmap_context_set and cmap_context_get keep all 64 bits', async () => {
   is(await call('property', 'context'), 2n ** 64n - 1n)
 })
 
+test('all bindings reject arguments of the wrong type, and say what they expect', async () => {
+  const sweep = [...process.execArgv, 'test/support/programs/wrong-types.ts']
+  const { stdout, stderr, code } = await cluster.node(1).exec(process.execPath, sweep)
+  match(stdout, /^\d{3,} calls\n$/, stdout + stderr)
+  is(code, 0)
+})
+
+test('cmap_track_add rejects flags that select no event', async () => {
+  for (const flags of [[], ['PREFIX'], ['add']])
+    is(await codeOf(call('track', 't', 'some.key', flags)), 'CS_ERR_INVALID_PARAM')
+})
+
 const floatMax = (2 - 2 ** -23) * 2 ** 127
 /** Formats a number as C does with `%f`. */
 const printed = (value: number): string => `${BigInt(value)}.000000`

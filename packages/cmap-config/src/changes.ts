@@ -1,6 +1,7 @@
 // Compares the entries of a map, collects changes into sets, and iterates over the sets.
 
 import { isDeepStrictEqual } from 'node:util'
+import { checkObject, checkType, rejectArgument } from '@quorate/corosync-ffi'
 import type { CmapChange } from './cmap/handle.ts'
 import type { CmapValue } from './cmap/values.ts'
 import type {
@@ -152,8 +153,13 @@ export function iterateChanges(
   map: Pick<ConfigMap, 'track'>,
   closing: AbortSignal,
   keys: CmapKeys,
-  { signal }: ChangesOptions = {},
+  options: ChangesOptions = {},
 ): AsyncIterableIterator<CmapChanges> {
+  checkKeys(keys)
+  checkObject('cmap_track_add', 'options', options)
+  const { signal } = options
+  if (signal !== undefined && !(signal instanceof AbortSignal))
+    rejectArgument('cmap_track_add', 'signal must be an AbortSignal', signal)
   const unread = new UnreadChanges()
   const reader = unread.read()
   const tracking = map.track(keys, (changes) => unread.push(changes))
@@ -180,6 +186,17 @@ export function iterateChanges(
       return this
     },
   }
+}
+
+function checkKeys(keys: CmapKeys): void {
+  checkObject('cmap_track_add', 'keys', keys)
+  checkType('cmap_track_add', 'keys.key or keys.prefix', 'key' in keys ? keys.key : keys.prefix, 'string')
+}
+
+/** Checks the arguments of `ConfigMap.track`. */
+export function checkTracking(keys: CmapKeys, handler: unknown): void {
+  checkKeys(keys)
+  checkType('cmap_track_add', 'handler', handler, 'function')
 }
 
 export function covers(keys: CmapKeys, key: string): boolean {

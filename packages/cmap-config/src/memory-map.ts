@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
-import { CorosyncError, callHandler } from '@quorate/corosync-ffi'
-import { covers } from './changes.ts'
+import { CorosyncError, callHandler, checkType } from '@quorate/corosync-ffi'
+import { checkTracking, covers } from './changes.ts'
 import { type CmapInput, type CmapType, type CmapValue, makeValue } from './cmap/values.ts'
 import type { CmapChanges, CmapEntry, CmapKeys, Tracking, WritableMap } from './config-map.ts'
 
@@ -30,20 +30,24 @@ export class MemoryMap implements WritableMap {
   }
 
   async entries(prefix = ''): Promise<CmapEntry[]> {
+    checkType('cmap_iter_init', 'prefix', prefix, 'string')
     return this.#select({ prefix })
   }
 
   async set<Type extends CmapType>(key: string, type: Type, value: CmapInput<Type>): Promise<void> {
+    checkType('cmap_set', 'key', key, 'string')
     this.#apply([[key, makeValue(type, value)]], 'set')
   }
 
   async delete(key: string): Promise<void> {
+    checkType('cmap_delete', 'key', key, 'string')
     if (!this.#entries.has(key))
       throw new CorosyncError('CS_ERR_NOT_EXIST', 'delete', `The map has no key "${key}".`)
     this.#apply([[key, undefined]], 'set')
   }
 
   async track(keys: CmapKeys, handler: Handler): Promise<Tracking> {
+    checkTracking(keys, handler)
     const tracking = [keys, handler] as const
     this.#handlers.add(tracking)
     return { entries: this.#select(keys), stop: () => void this.#handlers.delete(tracking) }

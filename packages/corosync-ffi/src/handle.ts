@@ -1,3 +1,4 @@
+import { checkObject, checkType, lookUp, rejectArgument } from './arguments.ts'
 import { CorosyncError, type StatusCode, statusCode, statuses, unwrap } from './errors.ts'
 import { cutOffAtExit, finalizeWithin, freeAtWorkerEnd, readDescriptor } from './handle-lifetime.ts'
 import type { Argument, Library, NativeFunction } from './library.ts'
@@ -8,6 +9,14 @@ export interface HandleOptions {
   readonly autoDispatch?: boolean
   /** Whether the event loop or another thread waits for events. Default: the event loop, if koffi supports it. */
   readonly waitOn?: 'loop' | 'thread' | undefined
+}
+
+/** Call this before `createHandle`, so that a wrong option leaves no connection open. */
+export function checkHandleOptions(call: string, options: HandleOptions): void {
+  checkObject(call, 'options', options)
+  const { autoDispatch = true, waitOn = 'loop' } = options
+  checkType(call, 'autoDispatch', autoDispatch, 'boolean')
+  if (waitOn !== 'loop' && waitOn !== 'thread') rejectArgument(call, 'waitOn must be loop or thread', waitOn)
 }
 
 /** Arguments of the constructor of `Handle`. */
@@ -73,7 +82,10 @@ export abstract class Handle<Receiver = unknown> implements AsyncDisposable {
   }
 
   set context(value: bigint) {
-    this.call(`${this.#options.prefix}_context_set`, value)
+    const name = `${this.#options.prefix}_context_set`
+    if (typeof value !== 'bigint' || value !== BigInt.asUintN(64, value))
+      rejectArgument(name, 'context must be an unsigned bigint of 64 bits', value)
+    this.call(name, value)
   }
 
   /** True while a `BLOCKING` dispatch runs. Do not wait for a promise then: none settles before the dispatch ends. */
@@ -141,6 +153,7 @@ export abstract class Handle<Receiver = unknown> implements AsyncDisposable {
    * handle; `CLOSED`
    */
   dispatch(flag: DispatchFlag): boolean {
+    lookUp(this.#dispatchName, 'flag', flag, dispatchFlags)
     this.#requireIdle(this.#dispatchName)
     if (this.#dispatchInProgress !== undefined) {
       // The libraries remove an event only after its callback has returned.

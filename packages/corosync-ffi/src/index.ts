@@ -1,7 +1,9 @@
+export { checkObject, checkType, encodeFlags, lookUp, rejectArgument } from './arguments.ts'
 export { type CorosyncService, corosyncServices, findDaemon } from './daemon.ts'
 export { CorosyncError, type CorosyncErrorCode } from './errors.ts'
 export {
   callHandler,
+  checkHandleOptions,
   type DispatchFlag,
   Handle,
   type HandleOptions,

@@ -4,12 +4,15 @@ import type { Member } from '@quorate/core'
 import type { GroupChange, LeaveReason, RingId } from '@quorate/core/ports'
 import {
   CorosyncError,
+  checkHandleOptions,
+  checkObject,
   copyMemory,
   copyUint32s,
   createHandle,
   Handle,
   type HandleOptions,
   libcpg,
+  lookUp,
   trampoline,
   tryAgain,
   within,
@@ -139,6 +142,8 @@ export class Cpg extends Handle<CpgReceiver> {
    * may not connect
    */
   static async open(handlers: CpgHandlers = {}, options: HandleOptions = {}): Promise<Cpg> {
+    checkObject('cpg_model_initialize', 'handlers', handlers, ['deliver', 'confchg', 'totemConfchg', 'down'])
+    checkHandleOptions('cpg_model_initialize', options)
     // In the order of cpg_model_v1_data_t.
     const callbacks = [
       libcpg.callback('cpg_deliver_fn_t', trampoline(onDeliver)),
@@ -230,13 +235,13 @@ export class Cpg extends Handle<CpgReceiver> {
   mcast(bytes: Uint8Array | readonly Uint8Array[], guarantee: CpgGuarantee = 'AGREED'): boolean {
     const name = 'cpg_mcast_joined'
     this.#requireJoined(name)
-    const length = this.#iovecs.fill(ArrayBuffer.isView(bytes) ? [bytes] : bytes)
+    const length = this.#iovecs.fill(Array.isArray(bytes) ? bytes : [bytes as Uint8Array])
     if (length > this.atomicBytesMax)
       throw new RangeError(
         `The message has ${length} bytes, and at most ${this.atomicBytesMax} can be sent in one piece. Split it.`,
       )
     const { memory, count } = this.#iovecs
-    const sent = this.send(name, guarantees[guarantee], memory, count)
+    const sent = this.send(name, lookUp(name, 'guarantee', guarantee, guarantees), memory, count)
     this.#iovecs.clear()
     return sent
   }
@@ -254,8 +259,9 @@ export class Cpg extends Handle<CpgReceiver> {
   groups(type: 'ONE_GROUP', group: string): CpgGroupMember[]
   groups(type: keyof typeof iterationTypes, group?: string): CpgGroupMember[] {
     const iteration = new BigUint64Array(1)
-    const name = group === undefined ? null : encodeName(group)
-    this.call('cpg_iteration_initialize', iterationTypes[type], name, iteration)
+    const name = group === undefined && type !== 'ONE_GROUP' ? null : encodeName(group as string)
+    const call = 'cpg_iteration_initialize'
+    this.call(call, lookUp(call, 'type', type, iterationTypes), name, iteration)
     const description = descriptionMemory()
     const members: CpgGroupMember[] = []
     try {

@@ -2,13 +2,17 @@
 
 import type { RingId } from '@quorate/core/ports'
 import {
+  checkHandleOptions,
+  checkObject,
   copyUint32s,
   createHandle,
+  encodeFlags,
   Handle,
   type HandleOptions,
   libquorum,
   libvotequorum,
   type OpenedHandle,
+  rejectArgument,
   trampoline,
 } from '@quorate/corosync-ffi'
 import { encodeModelV1, modelV1, type NativeRingId, ringId } from './structures.ts'
@@ -59,6 +63,8 @@ export class Quorum extends Handle<QuorumHandlers> {
 
   /** Connects: quorum_model_initialize with model V1. Reports nothing until `track` is called. */
   static async open(handlers: QuorumHandlers = {}, options: HandleOptions = {}): Promise<Quorum> {
+    checkObject('quorum_model_initialize', 'handlers', handlers, ['quorum', 'nodelist', 'down'])
+    checkHandleOptions('quorum_model_initialize', options)
     const type = new Uint32Array(1)
     const model = encodeModelV1([
       libquorum.callback('quorum_v1_quorum_notification_fn_t', trampoline(onQuorum)),
@@ -85,7 +91,7 @@ export class Quorum extends Handle<QuorumHandlers> {
 
   /** Starts the notifications: quorum_trackstart. By default they start with the current state. */
   async track(flags: readonly TrackFlag[] = ['CURRENT', 'CHANGES']): Promise<void> {
-    const bits = flags.reduce((sum, flag) => sum | trackFlags[flag], 0)
+    const bits = encodeFlags('quorum_trackstart', flags, trackFlags)
     await this.callOnThread('quorum_trackstart', bits)
   }
 
@@ -192,6 +198,8 @@ export class VoteQuorum extends Handle {
    * @throws {CorosyncError} `CS_ERR_NOT_EXIST`: the cluster has never seen the node `nodeid`
    */
   info(nodeid: number = localNode): VoteQuorumInfo {
+    if (typeof nodeid !== 'number' || nodeid !== nodeid >>> 0)
+      rejectArgument('votequorum_getinfo', 'nodeid must be an unsigned integer of 32 bits', nodeid)
     const memory = new Uint8Array(infoBytes)
     this.call('votequorum_getinfo', nodeid, memory)
     const words = new Uint32Array(memory.buffer, 0, 9)

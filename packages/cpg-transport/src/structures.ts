@@ -1,7 +1,8 @@
 // C structures that libcpg and libquorum read and write. All have natural alignment and the byte order of this host.
 
+import { isUint8Array } from 'node:util/types'
 import { checkGroupName, type RingId } from '@quorate/core/ports'
-import { addressOf, copyUint32s } from '@quorate/corosync-ffi'
+import { addressOf, copyUint32s, rejectArgument } from '@quorate/corosync-ffi'
 import type { CpgAddress } from './cpg.ts'
 
 /** CPG_MAX_NAME_LENGTH, CPG_MEMBERS_MAX. */
@@ -104,7 +105,8 @@ export class Iovecs {
     this.#buffers = buffers
     let length = 0
     for (let i = 0; i < buffers.length; i++) {
-      const buffer = buffers[i] as Uint8Array
+      const buffer = buffers[i]
+      if (!isUint8Array(buffer)) rejectArgument('cpg_mcast_joined', 'A buffer must be a Uint8Array', buffer)
       this.memory[2 * i] = addressOf(buffer)
       this.memory[2 * i + 1] = BigInt(buffer.length)
       length += buffer.length

@@ -1,5 +1,5 @@
-import { callHandler, Reconnector } from '@quorate/corosync-ffi'
-import { iterateChanges } from '../changes.ts'
+import { callHandler, checkObject, Reconnector } from '@quorate/corosync-ffi'
+import { checkTracking, iterateChanges } from '../changes.ts'
 import type {
   ChangesOptions,
   CmapChanges,
@@ -31,7 +31,7 @@ export interface CmapOptions {
 
 /**
  * The configuration map of this node's Corosync. A failure is a `CorosyncError` that says what to do. A `RangeError`
- * means that an argument is wrong.
+ * or `CS_ERR_INVALID_PARAM` means that an argument is wrong.
  *
  * Calls wait for the daemon on another thread, one after the other. If the daemon hangs, they wait until `close`. If it
  * does not run, they fail immediately with `CS_ERR_LIBRARY`. A write that was in flight when the daemon died may or may
@@ -65,6 +65,7 @@ export class Cmap implements ConfigMap, WritableMap {
    * may not connect
    */
   static async open(options: CmapOptions = {}): Promise<Cmap> {
+    checkObject('cmap_initialize_map', 'options', options, ['down', 'up'])
     const cmap = new Cmap(options)
     await cmap.#reconnector.open()
     return cmap
@@ -103,6 +104,7 @@ export class Cmap implements ConfigMap, WritableMap {
 
   /** Corosync does not report changed values below a prefix of the statistics map. Track single keys instead. */
   async track(keys: CmapKeys, handler: (changes: CmapChanges) => void): Promise<Tracking> {
+    checkTracking(keys, handler)
     const { reloads } = this.#session('cmap_track_add')
     const tracked = new Tracked(keys, (changes) => {
       // An attempt to reconnect can go on for a moment after `close`.

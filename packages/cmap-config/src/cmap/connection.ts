@@ -1,6 +1,6 @@
 // libcmap for TypeScript: cmap_overview(3), cmap_keys(7). docs/corosync.md lists where libcmap behaves unexpectedly.
 
-import { type Argument, CorosyncError } from '@quorate/corosync-ffi'
+import { type Argument, CorosyncError, checkObject, checkType } from '@quorate/corosync-ffi'
 import {
   type CmapChangeHandler,
   type CmapConnectionOptions,
@@ -67,6 +67,7 @@ export class CmapConnection extends CmapHandle {
     handlers: CmapConnectionHandlers = {},
     options: CmapConnectionOptions = {},
   ): Promise<CmapConnection> {
+    checkObject('cmap_initialize_map', 'handlers', handlers, ['down'])
     return new CmapConnection(await openHandle((error) => handlers.down?.(error), options))
   }
 
@@ -138,9 +139,11 @@ export class CmapConnection extends CmapHandle {
    * A reload of corosync.conf reports each key separately, between two changes of `config.reload_in_progress`.
    *
    * @param key name of the key or, with the flag `PREFIX`, the start of the names
-   * @throws {CorosyncError} `CS_ERR_NOT_SUPPORTED`: in the map `stats`, `PREFIX` needs `ADD` and `DELETE`
+   * @throws {CorosyncError} `CS_ERR_INVALID_PARAM`: the handler is missing, or the flags are unknown or select no event;
+   * `CS_ERR_NOT_SUPPORTED`: in the map `stats`, `PREFIX` needs `ADD` and `DELETE`
    */
   track(key: string, flags: readonly CmapTrackFlag[], handler: CmapChangeHandler): CmapTracking {
+    checkType('cmap_track_add', 'handler', handler, 'function')
     const added = new BigUint64Array(1)
     this.#keyed('cmap_track_add', key, trackBits(flags), notifyCallback(), null, added)
     const handle = added[0] as bigint
@@ -154,8 +157,9 @@ export class CmapConnection extends CmapHandle {
   }
 
   #keyed(name: string, key: string, ...args: Argument[]): void {
+    const encoded = encodeKey(key, name)
     try {
-      this.call(name, encodeKey(key, name), ...args)
+      this.call(name, encoded, ...args)
     } catch (error) {
       throw explained(error, key)
     }

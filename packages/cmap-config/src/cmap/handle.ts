@@ -3,12 +3,16 @@
 import {
   type Argument,
   CorosyncError,
+  checkHandleOptions,
   copyMemory,
   createHandle,
+  encodeFlags,
   Handle,
   type HandleOptions,
   libcmap,
+  lookUp,
   type OpenedHandle,
+  rejectArgument,
   trampoline,
 } from '@quorate/corosync-ffi'
 import {
@@ -37,10 +41,13 @@ export async function openHandle(
   onDown: (error: Error) => void,
   options: CmapConnectionOptions,
 ): Promise<OpenedHandle<Trackings>> {
+  const call = 'cmap_initialize_map'
+  checkHandleOptions(call, options)
+  const { map = 'icmap' } = options
   return {
     library: libcmap,
     prefix: 'cmap',
-    handle: await createHandle(libcmap, 'cmap_initialize_map', maps[options.map ?? 'icmap']),
+    handle: await createHandle(libcmap, call, lookUp(call, 'map', map, maps)),
     receiver: new Map(),
     onDown,
     // libcmap returns this status for an event whose tracking was deleted meanwhile.
@@ -91,8 +98,9 @@ export abstract class CmapHandle extends Handle<Trackings> {
 
   /** Calls a function whose second argument is a key. Errors name the key. */
   protected async keyedOnThread(name: string, key: string, ...args: Argument[]): Promise<void> {
+    const encoded = encodeKey(key, name)
     try {
-      await this.callOnThread(name, encodeKey(key, name), ...args)
+      await this.callOnThread(name, encoded, ...args)
     } catch (error) {
       throw explained(error, key)
     }
@@ -106,7 +114,10 @@ const trackFlags = { ADD: 4, DELETE: 1, MODIFY: 2, PREFIX: 8 } as const
 export type CmapTrackFlag = keyof typeof trackFlags
 
 export function trackBits(flags: readonly CmapTrackFlag[]): number {
-  return flags.reduce((sum, flag) => sum | trackFlags[flag], 0)
+  const bits = encodeFlags('cmap_track_add', flags, trackFlags)
+  if (bits === trackFlags.PREFIX)
+    rejectArgument('cmap_track_add', 'flags must include ADD, DELETE or MODIFY', flags)
+  return bits
 }
 
 /** A change of a key. Setting a key to its current value and type is not a change. */

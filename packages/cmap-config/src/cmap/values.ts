@@ -1,6 +1,8 @@
 // Keys and values in CMAP, encoded in the byte order of this host (cmap_value_types_t in corosync/cmap.h).
 
-import { CorosyncError } from '@quorate/corosync-ffi'
+import { inspect } from 'node:util'
+import { isUint8Array } from 'node:util/types'
+import { CorosyncError, checkType, lookUp } from '@quorate/corosync-ffi'
 
 /** Values by type. Strings have no final NUL. A `binary` is a copy, which later calls do not change. */
 export interface CmapValues {
@@ -66,9 +68,10 @@ const integer = (Cells: Integers | LongIntegers, convert: typeof Number | typeof
 
 const real = (Cells: typeof Float32Array | typeof Float64Array): Codec => ({
   encode(value: number) {
+    if (typeof value !== 'number') return undefined
     const cell = Cells.of(value)
     const overflows = Number.isFinite(value) && !Number.isFinite(cell[0])
-    return typeof value === 'number' && !overflows ? new Uint8Array(cell.buffer) : undefined
+    return overflows ? undefined : new Uint8Array(cell.buffer)
   },
   decode: (bytes) => new Cells(aligned(bytes))[0],
 })
@@ -76,6 +79,7 @@ const real = (Cells: typeof Float32Array | typeof Float64Array): Codec => ({
 /** Strings are encoded without the final NUL, as by cmap_set_string(3). The daemon adds it. */
 const text: Codec = {
   encode(value: string) {
+    if (typeof value !== 'string') return undefined
     if (value.includes('\0'))
       throw new RangeError('A string in CMAP ends at its first NUL. Use the type binary.')
     return Buffer.from(value)
@@ -88,7 +92,7 @@ const text: Codec = {
  * that a small value does not keep a large buffer in memory.
  */
 const binary: Codec = {
-  encode: (value: Uint8Array) => Uint8Array.from(value),
+  encode: (value: Uint8Array) => (isUint8Array(value) ? Uint8Array.from(value) : undefined),
   decode: (bytes) => Uint8Array.from(bytes),
 }
 
@@ -122,9 +126,9 @@ export function typeName(number: number, call: string): CmapType {
 }
 
 export function encodeValue<Type extends CmapType>(type: Type, value: CmapInput<Type>): Uint8Array {
-  const bytes = codecs[type].encode(value as never)
+  const bytes = lookUp('cmap_set', 'type', type, codecs).encode(value as never)
   if (bytes !== undefined) return bytes
-  throw new RangeError(`CMAP's ${type} cannot hold ${String(value)}. Choose another type or value.`)
+  throw new RangeError(`CMAP's ${type} cannot hold ${inspect(value)}. Choose another type or value.`)
 }
 
 /** Replaces empty memory by one byte, since koffi passes empty memory as a null pointer, which libcmap rejects. */
@@ -160,6 +164,7 @@ export function bareValue<Type extends CmapType>(
   key: string,
 ): CmapValues[Type] {
   if (found.type === type) return found.value as CmapValues[Type]
+  lookUp('cmap_get', 'type', type, codecs)
   const hint = `"${key}" has the type ${found.type}, not ${type}.`
   throw new CorosyncError('CS_ERR_INVALID_PARAM', 'cmap_get', hint)
 }
@@ -174,6 +179,7 @@ export const keyMemoryBytes: number = 255 + 1
  * connection can never be freed.
  */
 export function encodeKey(key: string, call: string): Uint8Array {
+  checkType(call, 'A key or prefix', key, 'string')
   if (key.includes('\0')) throw new RangeError(`${call}: the key ${JSON.stringify(key)} contains a NUL.`)
   const bytes = Buffer.from(`${key}\0`)
   if (bytes.length > keyMemoryBytes) throw explained(new CorosyncError('CS_ERR_NAME_TOO_LONG', call), key)
