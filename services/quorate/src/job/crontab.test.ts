@@ -3,6 +3,7 @@ import type { JobSpec } from '@quorate/client'
 import { test } from 'uvu'
 import { equal, is, match, not } from 'uvu/assert'
 import {
+  type CrontabOptions,
   findSecrets,
   isSystemCrontab,
   ownerOfCrontab,
@@ -11,8 +12,8 @@ import {
 } from './crontab.ts'
 import { readJobs } from './yaml.ts'
 
-const translate = (crontab: string, { hasUsers = false, user = undefined as string | undefined } = {}) => {
-  const text = translateCrontab(crontab, { hasUsers, user, timeZone: 'UTC' })
+const translate = (crontab: string, options: Partial<CrontabOptions> = {}) => {
+  const text = translateCrontab(crontab, { hasUsers: false, timeZone: 'UTC', ...options })
   return { text, jobs: readJobs(text, 'crontab') }
 }
 
@@ -55,6 +56,27 @@ test('a job is not named after the words before its program', () => {
   equal(Object.keys(jobs), ['checkarray', 'logcheck', 'backup.sh'])
 })
 
+test('a job is not named after an interpreter, a wrapper, a check or a delay', () => {
+  const names = {
+    "test -x /usr/bin/renew && perl -e 'sleep int(rand(60))' && renew -q": 'renew',
+    'command -v collect > /dev/null && collect 1 1': 'collect',
+    'sleep 30; /usr/bin/python3 -u /srv/report.py': 'report.py',
+    'cat /srv/list | /usr/bin/env LANG=C timeout 5m send': 'send',
+    'flock -n /run/x.lock /usr/bin/nice bash /srv/sync.sh': 'sync.sh',
+    "perl -e 'print 1'": 'perl',
+  }
+  for (const [command, name] of Object.entries(names))
+    equal(Object.keys(translate(`@daily ${command}`).jobs), [name])
+})
+
+test('the jobs of a file in /etc/cron.d are named after that file', () => {
+  const { jobs } = translate('@daily root cat /a >/b\n@hourly root find /c', {
+    hasUsers: true,
+    file: 'web1/etc/cron.d/shop',
+  })
+  equal(Object.keys(jobs), ['shop', 'shop-2'])
+})
+
 test('a job is not named after the shell command `.` or the file that it reads', () => {
   equal(Object.keys(translate('0 2 * * * . /etc/profile; backup\n0 3 * * * . /srv/all').jobs), [
     'backup',
@@ -78,7 +100,7 @@ test('a crontab whose lines name users is recognized by its path, or by the name
 
 test('the user of a command is named in its line, or given for the whole crontab', () => {
   const system = translate('0 2 * * * www-data php cron.php', { hasUsers: true })
-  equal(system.jobs, { php: { cron: '0 2 * * *', command: 'php cron.php', user: 'www-data' } })
+  equal(system.jobs, { 'cron.php': { cron: '0 2 * * *', command: 'php cron.php', user: 'www-data' } })
   equal(translate('0 2 * * * true', { user: 'ann' }).jobs['true']?.user, 'ann')
 })
 

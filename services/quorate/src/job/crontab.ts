@@ -13,6 +13,8 @@ export interface CrontabOptions {
   readonly user?: string | undefined
   /** Time zone of the host that the crontab is from. */
   readonly timeZone: string
+  /** Path of the crontab. */
+  readonly file?: string
 }
 
 const assignment = /^([A-Za-z_]\w*)\s*=\s*(.*)$/
@@ -24,7 +26,7 @@ const assignment = /^([A-Za-z_]\w*)\s*=\s*(.*)$/
  */
 export function translateCrontab(
   crontab: string,
-  { hasUsers, user, timeZone }: CrontabOptions,
+  { hasUsers, user, timeZone, file = '-' }: CrontabOptions,
   names: Set<string> = new Set(),
 ): string {
   const userField = hasUsers ? String.raw`(?<user>\S+)\s+` : ''
@@ -52,7 +54,7 @@ export function translateCrontab(
     const spec = specOf({ user, ...fields }, variables)
     const { error } = jobSpec.safeParse(spec)
     if (error !== undefined) return `# ${line}: not translated, because ${problemsOf(error).join('; ')}`
-    return yamlOf({ [newName(fields.command, names)]: spec })
+    return yamlOf({ [newName(findPackage(file) ?? findProgram(fields.command), names)]: spec })
   }
 
   const lines = crontab.split('\n').map((line) => translate(line.trim()))
@@ -156,15 +158,32 @@ export function seemsToNameUsers(crontab: string, passwd: string): boolean {
   return commands.length > 0 && commands.every(Boolean)
 }
 
-/** Text such as `nice` before the name of a program. Includes `run-parts`, so that its folder names the job. */
-const preamble =
-  /^(?:(?:cd|\.) \S+ *(?:&&|;) *|test [^|&]*(?:&&|\|\|) *|\[ [^|&]* \] *(?:&&|\|\|) *|[({] *|if [^;]*; *then +|(?:io)?nice +(?:-\S+ +(?:\d+ +)?)*|run-parts +(?:-\S+ +)*|\w+=\S* +)*/
+/** Text before the program that says what a command is for. */
+const preambles = [
+  // Steps that prepare, check or wait.
+  /(?:cd|\.|sleep|umask) [^;&|]*(?:&&|;)/,
+  /(?:test|\[|command -v|which) (?:[^|&]|(?<=>)&)*(?:&&|\|\|)/,
+  /perl -e '[^']*' *(?:&&|;)/,
+  /(?:cat|echo) [^;&|]*\|(?!\|)/,
+  /[({]|if [^;]*; *then |\w+=\S* /,
+  // Programs that run another one. With `run-parts`, the folder names the job.
+  /(?:\S*\/)?(?:(?:io)?nice|env|exec|nohup|chronic|run-parts) +(?:-\S+ +(?:\d+ +)?)*/,
+  /(?:\S*\/)?(?:flock|timeout) +(?:-\S+ +(?:\d+ +)?)*[^-\s]\S* +(?=[\w./])/,
+  /(?:\S*\/)?(?:(?:ba)?sh|node|perl|php|python|ruby)[\d.]* +(?:-\S+ +)*(?=[\w./])/,
+]
+const preamble = new RegExp(`^(?:(?:${preambles.map(({ source }) => source).join('|')}) *)*`)
 
-/** Names a job after its program. */
-function newName(command: string, names: Set<string>): string {
-  const [, program = 'job'] = /^(?:[^\s'"]*\/)?([\w.@-]*\w[\w.@-]*)/.exec(command.replace(preamble, '')) ?? []
-  let name = program
-  for (let count = 2; names.has(name); count++) name = `${program}-${count}`
+const findProgram = (command: string): string =>
+  /^(?:[^\s'"]*\/)?([\w.@-]*\w[\w.@-]*)/.exec(command.replace(preamble, ''))?.[1] ?? 'job'
+
+/** A file in /etc/cron.d has the name of its package or purpose. Its commands are often whole scripts. */
+const findPackage = (file: string): string | undefined =>
+  /\/etc\/cron\.d\/(\w[\w.-]*)$/.exec(resolve(file))?.[1]
+
+/** Returns `wanted`, with a number if that name is taken. */
+function newName(wanted: string, names: Set<string>): string {
+  let name = wanted
+  for (let count = 2; names.has(name); count++) name = `${wanted}-${count}`
   names.add(name)
   return name
 }

@@ -234,8 +234,8 @@ test('import reads the files of a directory that cron reads', async () => {
   for (const name of ['two', 'two.dpkg-old']) writeFileSync(join(directory, name), '0 2 * * * bob backup\n')
   const { out, problems } = await finish('job', 'import', 'crontab', directory, '--time-zone', 'UTC')
   equal(readJobs(out.join('\n'), 'imported'), {
-    backup: { cron: '0 1 * * *', command: 'backup', user: 'ann', env: { MODE: 'fast' } },
-    'backup-2': { cron: '0 2 * * *', command: 'backup', user: 'bob' },
+    one: { cron: '0 1 * * *', command: 'backup', user: 'ann', env: { MODE: 'fast' } },
+    two: { cron: '0 2 * * *', command: 'backup', user: 'bob' },
   })
   match(problems.join(), /Skipped .*two\.dpkg-old/)
   match((await finish('job', 'apply', directory)).problems.join(), /is a directory/)

@@ -114,7 +114,7 @@ export function importCommand(group: Command, io: Io): void {
                 'If so, add --system. Otherwise, add --user with the name of the user whose crontab it is.',
             )
           const heading = file === given ? '' : `# From ${plain(file)}\n`
-          parts.push(heading + translateCrontab(crontab, { hasUsers: system, user, timeZone }, names))
+          parts.push(heading + translateCrontab(crontab, { hasUsers: system, user, timeZone, file }, names))
           for (const name of findSecrets(crontab))
             io.problem(
               `${name} looks like a password, and every reader of the jobs would see it. Put its value into a file on the nodes, and name that file in envFiles`,
