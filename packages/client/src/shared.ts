@@ -1,5 +1,5 @@
 // Public exports of `@quorate/client/shared`: the code that our own services share with their clients.
 
-export { Output } from './jobs/output.ts'
+export { Output, type OutputPart, outputSizeMax } from './jobs/output.ts'
 export { defaultGraceMs, renewalDelayMs, shortSessionWarning } from './locks/session-ttl.ts'
 export { describeSource } from './settings.ts'

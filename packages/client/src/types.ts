@@ -434,12 +434,14 @@ export interface JobsOperations {
       readonly run: number
       readonly token: number
       readonly output?: string | undefined
+      readonly omitted?: number | undefined
     }): RunLease
     /** Reports how a run has ended. */
     endAttempt(input: {
       readonly run: number
       readonly token: number
       readonly output?: string | undefined
+      readonly omitted?: number | undefined
       readonly ok: boolean
       readonly message?: string | undefined
     }): undefined

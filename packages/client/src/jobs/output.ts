@@ -1,18 +1,22 @@
 // The output of one attempt, until it is reported to the group.
 
+/** Maximum number of characters of a run's output. The start of a longer one is dropped. */
+export const outputSizeMax: number = 64 * 1024
+
+export interface OutputPart {
+  readonly text: string
+  /** Number of characters just before `text` that were never reported, because the group would drop them anyway. */
+  readonly omitted: number
+}
+
 export class Output {
   readonly #decoder = new TextDecoder('utf-8', { ignoreBOM: true })
-  readonly #lengthMax: number
   readonly #added: () => void
   #waiting = ''
   #omitted = 0
 
-  /**
-   * @param lengthMax maximum number of characters that wait to be reported. Older ones are omitted
-   * @param added called after output was added
-   */
-  constructor(lengthMax: number, added: () => void = () => {}) {
-    this.#lengthMax = lengthMax
+  /** @param added called after output was added */
+  constructor(added: () => void = () => {}) {
     this.#added = added
   }
 
@@ -28,20 +32,20 @@ export class Output {
     this.add(this.#decoder.decode())
   }
 
-  add(text: string): void {
+  /** @param omitted number of characters that are missing before `text`. Everything before them is omitted, too */
+  add(text: string, omitted = 0): void {
     if (text === '') return
-    const all = this.#waiting + text
-    this.#waiting = all.slice(-this.#lengthMax)
-    this.#omitted += all.length - this.#waiting.length
+    const length = this.#waiting.length + omitted + text.length
+    this.#waiting = (omitted > 0 ? text : this.#waiting + text).slice(-outputSizeMax)
+    this.#omitted += length - this.#waiting.length
     this.#added()
   }
 
-  /** Returns the next part of the output. It starts with a note if characters before it were omitted. */
-  take(lengthMax: number): string {
-    const omitted = this.#omitted === 0 ? '' : `\n[${this.#omitted} characters omitted]\n`
-    const text = this.#waiting.slice(0, lengthMax)
+  /** Returns the next part of the output. */
+  take(lengthMax: number): OutputPart {
+    const part = { text: this.#waiting.slice(0, lengthMax), omitted: this.#omitted }
     this.#waiting = this.#waiting.slice(lengthMax)
     this.#omitted = 0
-    return omitted + text
+    return part
   }
 }

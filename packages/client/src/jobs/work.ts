@@ -11,7 +11,7 @@ import type { Node } from '../base/node.ts'
 import { pause } from '../base/nodes.ts'
 import { NoResponse } from '../base/transport.ts'
 import type { HandlerRun, JobsOperations, RunLease } from '../types.ts'
-import { Output } from './output.ts'
+import { Output, type OutputPart } from './output.ts'
 
 export type JobCalls = ServiceCalls<JobsOperations>
 
@@ -38,11 +38,7 @@ const firstLeaseMs = 10_000
 /** Maximum number of characters of output in one request. */
 const outputMax = 10_000
 
-/**
- * Maximum number of characters of output that wait to be sent. The node's own `waitingMax` (in `@quorate/jobs`) is 100
- * higher, so that the node has room for our note about omitted characters.
- */
-const waitingMax = 64 * 1024 - 200
+const noOutput: OutputPart = { text: '', omitted: 0 }
 
 /** Pause after a request without a response, in milliseconds. */
 const retryMs = 200
@@ -93,9 +89,9 @@ class RunWorker {
   /** When the node last responded, on the clock of `performance.now()`. */
   #heardAtMs = performance.now()
   /** Output that was not sent. */
-  readonly #output = new Output(waitingMax)
+  readonly #output = new Output()
   /** Output that was sent, but not confirmed by the node. */
-  #unconfirmed = ''
+  #unconfirmed: OutputPart = noOutput
   /** The last request. The next one waits for its response. Otherwise, both would contain the same output. */
   #last: Promise<unknown> = Promise.resolve()
 
@@ -173,7 +169,8 @@ class RunWorker {
   async #report(outcome: Outcome, { signal: lost }: Lease): Promise<void> {
     await this.#last
     // The request with the outcome carries at most `outputMax` characters of output. Renewals send the rest first.
-    while ((this.#unconfirmed !== '' || this.#output.length > outputMax) && !lost.aborted) await this.#renew()
+    while ((this.#unconfirmed.text !== '' || this.#output.length > outputMax) && !lost.aborted)
+      await this.#renew()
     let response = await this.#send(outcome)
     while (response instanceof NoResponse && !lost.aborted) response = await this.#send(outcome)
   }
@@ -186,12 +183,19 @@ class RunWorker {
   }
 
   async #attempt(outcome: Outcome | undefined) {
-    this.#unconfirmed ||= this.#output.take(outputMax)
-    const input = { run: this.run.run, token: this.run.token, output: this.#unconfirmed, ...outcome }
+    if (this.#unconfirmed.text === '') this.#unconfirmed = this.#output.take(outputMax)
+    const { text: output, omitted } = this.#unconfirmed
+    const input = {
+      run: this.run.run,
+      token: this.run.token,
+      output,
+      ...(omitted > 0 && { omitted }),
+      ...outcome,
+    }
     const request = this.#calls.request('commands', outcome ? 'endAttempt' : 'renewAttempt', input)
     const response = await this.#calls.nodes.attempt(this.#node, { ...request, stays: true })
     if (response instanceof NoResponse) await pause(retryMs)
-    else this.#unconfirmed = ''
+    else this.#unconfirmed = noOutput
     return response
   }
 }

@@ -330,9 +330,12 @@ test('if a handler logs more than is kept, the output of its run says how much w
   const working = client.work({ talk: ({ log }) => log('x'.repeat(999_999)) }, stop.signal)
   await client.put('talk', { handler: 'talk' })
   const [run = 0] = await client.run('talk')
-  await all(client.follow(run))
-  const [, omitted, text] = /^\n\[(\d+) characters omitted\]\n(x+\n)$/.exec(await client.output(run)) ?? []
-  is(Number(omitted) + (text ?? '').length, 1_000_000)
+  const parts = (await all(client.follow(run))).filter((event) => event.type === 'output')
+  is(
+    parts.reduce((sum, { missed, text }) => sum + missed + text.length, 0),
+    1_000_000,
+  )
+  is(await client.output(run), `${'x'.repeat(65_535)}\n`)
   stop.abort()
   await working
 })

@@ -1,9 +1,9 @@
 // The history keeps a limited number of runs, and the end of their output.
 
+import { outputSizeMax } from '@quorate/client/shared'
 import { suite } from 'uvu'
 import { equal, is } from 'uvu/assert'
 import { forgetExcess } from './history.ts'
-import { outputSizeMax } from './output.ts'
 import { Jobs } from './stage.test-support.ts'
 import { type Draft, initialState, type Run, saveRun } from './state.ts'
 

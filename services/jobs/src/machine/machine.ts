@@ -54,7 +54,12 @@ export interface ReportInput {
    * every attempt that has started.
    */
   readonly begun: readonly StartedAttempt[]
-  readonly output: readonly { readonly run: number; readonly token: number; readonly text: string }[]
+  readonly output: readonly {
+    readonly run: number
+    readonly token: number
+    readonly text: string
+    readonly omitted?: number
+  }[]
 }
 
 export interface StopInput {
@@ -125,9 +130,10 @@ export const jobs = defineMachine({
         reject('invalid', `A report can have at most ${reportPartsMax} parts`)
       ctx.allowGrowth()
       const accepted = begun.filter((each) => noteBegun(state, each, ctx)).map(({ run }) => run)
-      for (const { run: id, token, text } of output) {
+      for (const { run: id, token, text, omitted } of output) {
         const run = state.runs.get(runKey(id))
-        if (run?.token === token && typeof text === 'string') addOutput(state, run, text, ctx.isMemoryFull)
+        if (run?.token === token && typeof text === 'string')
+          addOutput(state, id, text, omitted, ctx.isMemoryFull)
       }
       return { begun: accepted }
     },

@@ -1,6 +1,6 @@
+import { outputSizeMax } from '@quorate/client/shared'
 import { test } from 'uvu'
 import { equal, is } from 'uvu/assert'
-import { outputSizeMax } from './output.ts'
 import { codeOf, Jobs } from './stage.test-support.ts'
 
 test('while the memory is full, scheduled runs continue, and replace old records and output', () => {

@@ -1,13 +1,14 @@
 // The output of runs. It is stored in pieces, so that adding to a long output is cheap. The key of a piece contains the
 // run and the position of the first character.
 
+import { outputSizeMax } from '@quorate/client/shared'
 import { charge, roomOf } from './shares.ts'
 import { type Draft, outputKey, type ReadonlyJobsState, type Run, runKey } from './state.ts'
 
 /** Maximum number of characters in a piece, unless more are added in one call. */
 const pieceSize = 4_096
-/** Maximum number of characters of a run's output. The start of a longer one is dropped. */
-export const outputSizeMax = 64 * 1024
+/** Positions stay far below this, unless a report is forged. `outputKey` has room for ten times as much. */
+const positionMax = 1e14
 
 /** Returns the output of a run from a position on. Everything before `run.output.start` was dropped. */
 export function outputOf(
@@ -26,16 +27,18 @@ export function lastLinesOf(state: Pick<ReadonlyJobsState, 'outputs'>, run: Run,
   return text.slice(text.trimEnd().indexOf('\n') + 1).slice(-lengthMax)
 }
 
-/** Adds to the output of a run, and drops the oldest output if a limit is exceeded or the memory is full. */
-export function addOutput(
-  state: Draft,
-  { id, output, account }: Run,
-  text: string,
-  isMemoryFull = false,
-): void {
+/**
+ * Adds to the output of a run, and drops the oldest output if a limit is exceeded or the memory is full.
+ *
+ * @param omitted number of characters that are missing just before `text`
+ */
+export function addOutput(state: Draft, id: number, text: string, omitted = 0, isMemoryFull = false): void {
   if (text === '') return
   const room = isMemoryFull ? Math.max(state.outputSize, outputSizeMax) : Number.POSITIVE_INFINITY
   const added = text.slice(-outputSizeMax)
+  skipOutput(state, id, omitted)
+  skipOutput(state, id, text.length - added.length)
+  const { output, account } = state.runs.get(runKey(id)) as Run
   const [last] = state.outputs.prefix(runKey(id), { reverse: true, limit: 1 })
   const isExtended = last !== undefined && last[1].length + added.length <= pieceSize
   state.outputs.set(isExtended ? last[0] : outputKey(id, output.end), isExtended ? last[1] + added : added)
@@ -57,6 +60,16 @@ export function addOutput(
     if (state.outputSize <= Math.min(room, state.config.outputSizeMax)) break
     dropPiece(state, key)
   }
+}
+
+/** Counts characters that are never stored. The kept output has no gaps, so everything before them is dropped. */
+function skipOutput(state: Draft, id: number, length: number): void {
+  if (!Number.isSafeInteger(length) || length <= 0) return
+  const run = state.runs.get(runKey(id)) as Run
+  const end = run.output.end + length
+  if (end > positionMax) return
+  dropOutput(state, run)
+  setOutput(state, id, { start: end, end })
 }
 
 export function dropOutput(state: Draft, { id }: Run): void {

@@ -1,10 +1,10 @@
 // One client cannot use up what all clients share.
 
 import type { JobSpec } from '@quorate/client'
+import { outputSizeMax } from '@quorate/client/shared'
 import { test } from 'uvu'
 import { equal, is } from 'uvu/assert'
 import { defaultConfig } from './config.ts'
-import { outputSizeMax } from './output.ts'
 import { codeOf, Jobs } from './stage.test-support.ts'
 
 // It would take minutes to use up the real shares.

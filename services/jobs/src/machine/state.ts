@@ -167,6 +167,8 @@ export interface AttemptResult {
   readonly isLost?: boolean
   /** The end of the output, if it was not reported yet. */
   readonly output?: string
+  /** Number of characters that are missing just before `output`. */
+  readonly omitted?: number
   /** Present if the attempt has not started because its lock is busy: the node through which it should wait. */
   readonly awaitsLockOn?: number
 }

@@ -28,6 +28,7 @@ export interface HandlerOutcome {
   /** Why it has failed. */
   readonly message?: string | undefined
   readonly output?: string | undefined
+  readonly omitted?: number | undefined
 }
 
 /**
@@ -131,9 +132,9 @@ export class Applications {
    * Renews the lease on a run, and takes the next part of its output. Returns `null` if the run does not exist here, has
    * ended, or belongs to another identity.
    */
-  async renew(claim: Claim, output = ''): Promise<RunLease | null> {
+  async renew(claim: Claim, output = '', omitted = 0): Promise<RunLease | null> {
     const found = this.#find(claim)
-    found?.attempt.output.add(output)
+    found?.attempt.output.add(output, omitted)
     const hasBegun = await Promise.race([found?.begin(), sleep(startResponseMs, 'later', { ref: false })])
     if (hasBegun === 'later') return { leaseMs: 0, isStopped: false }
     // The run may have ended meanwhile.
@@ -255,8 +256,8 @@ class ApplicationRun {
     return { leaseMs, isStopped }
   }
 
-  end({ ok, message = '', output = '' }: HandlerOutcome): void {
-    this.attempt.output.add(output)
+  end({ ok, message = '', output = '', omitted }: HandlerOutcome): void {
+    this.attempt.output.add(output, omitted)
     this.#resolve({ ok, exitCode: null, message })
   }
 }

@@ -1,21 +1,46 @@
 // The output of an attempt, as the group keeps it.
 
-import { Output } from '@quorate/client/shared'
+import { Output, type OutputPart, outputSizeMax } from '@quorate/client/shared'
 import { test } from 'uvu'
-import { is } from 'uvu/assert'
+import { equal, is } from 'uvu/assert'
 import { Jobs } from '../machine/stage.test-support.ts'
-import { waitingMax } from './reports.ts'
 
-test('if an attempt writes too much before it ends, its output says how much was omitted', () => {
+function start() {
   const jobs = new Jobs()
   jobs.put('a', {})
   jobs.run('a')
   jobs.begin(1)
-  const output = new Output(waitingMax)
-  output.add('x'.repeat(100_000))
-  jobs.end(1, { output: output.take(Number.POSITIVE_INFINITY) })
-  const [, omitted, text] = /^\n\[(\d+) characters omitted\]\n(x+)$/.exec(jobs.output(1)) ?? []
-  is(Number(omitted) + (text ?? '').length, 100_000)
+  const token = jobs.get(1).token as number
+  const report = (part: OutputPart) =>
+    jobs.stage.from(1).report({ begun: [], output: [{ run: 1, token, ...part }] })
+  return { jobs, report }
+}
+
+test('positions count every character, whether an application, its node or the group drops it', () => {
+  for (const length of [1_000, 30_000, 70_000, 200_000]) {
+    const { jobs, report } = start()
+    const application = new Output()
+    const node = new Output()
+    let written = ''
+    for (const letter of 'abcdefghij') {
+      written += letter.repeat(length)
+      application.add(letter.repeat(length))
+      const { text, omitted } = application.take(letter === 'j' ? outputSizeMax : 40_000)
+      node.add(text, omitted)
+      report(node.take(16_000))
+    }
+    const { text, omitted } = node.take(outputSizeMax)
+    jobs.end(1, { output: text, omitted })
+    const kept = written.slice(-outputSizeMax)
+    equal(jobs.get(1).output, { start: written.length - kept.length, end: written.length })
+    is(jobs.output(1), kept)
+  }
+})
+
+test('a forged number of omitted characters is ignored', () => {
+  const { jobs, report } = start()
+  for (const omitted of [-1, 0.5, 1e15, '7', null]) report({ text: 'x', omitted: omitted as number })
+  equal([jobs.get(1).output, jobs.output(1)], [{ start: 0, end: 5 }, 'xxxxx'])
 })
 
 test.run()

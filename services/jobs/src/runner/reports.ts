@@ -2,21 +2,14 @@
 // next one are collected. So a node that starts or performs many attempts does not fill the log with reports.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Output } from '@quorate/client/shared'
+import { Output, type OutputPart } from '@quorate/client/shared'
 import { QuorateError, type QuorateErrorCode } from '@quorate/core'
 import type { JobsReplica, ReportInput } from '../machine/machine.ts'
-import { outputSizeMax } from '../machine/output.ts'
 
 /** Time between two reports of output, in milliseconds. */
 const outputEveryMs = 500
 /** Maximum number of characters of output in one report. So a node reports about 32,000 characters a second at most. */
 const outputMax = 16 * 1024
-/**
- * Maximum number of characters of an attempt's output that wait to be reported. If more are added, the oldest are
- * omitted, because the group would drop them anyway. 100 characters remain for the note that `Output.take` puts before
- * the output.
- */
-export const waitingMax: number = outputSizeMax - 100
 /** Longest wait for the response to the last report of an attempt that has ended, in milliseconds. */
 const lastResponseMsMax = 1_000
 /** Time before a report is repeated after a temporary error, in milliseconds. */
@@ -76,7 +69,7 @@ export class Reports {
 
   /** Returns the output of an attempt. Everything that is written to it is reported. */
   open(attempt: AttemptId): Output {
-    const output = new Output(waitingMax, () => void this.#outputReports.next())
+    const output = new Output(() => void this.#outputReports.next())
     this.#outputs.set(output, attempt)
     return output
   }
@@ -86,7 +79,7 @@ export class Reports {
    * report, so that the output is complete when the run ends. Waits only briefly: in an outage, the attempt would
    * otherwise lose its lease, and count as lost.
    */
-  async close(output: Output): Promise<string> {
+  async close(output: Output): Promise<OutputPart> {
     this.#outputs.delete(output)
     await Promise.race([this.#outputReports.responded, sleep(lastResponseMsMax, null, { ref: false })])
     return output.take(Number.POSITIVE_INFINITY)
@@ -109,7 +102,7 @@ export class Reports {
     // An output may have been closed since it asked for this report.
     if (waiting.length === 0) return
     const share = Math.ceil(outputMax / waiting.length)
-    const output = waiting.map(([output, attempt]) => ({ ...attempt, text: output.take(share) }))
+    const output = waiting.map(([output, attempt]) => ({ ...attempt, ...output.take(share) }))
     return this.#untilResponse({ begun: [], output }).finally(() => {
       if ([...this.#outputs.keys()].some(({ length }) => length > 0)) void this.#outputReports.next()
     })

@@ -182,7 +182,8 @@ test('an endless output is reported in small parts, with pauses between them', a
   const begunAtMs = performance.now()
   const stop = context.replica.subscribe(
     () => find(context, id).output.end,
-    (size, before) => sizes.push(size - before),
+    // Omitted characters move the start beyond the last end.
+    (end, before) => sizes.push(end - Math.max(before, find(context, id).output.start)),
   )
   await until(() => sizes.length > 3)
   const tookMs = performance.now() - begunAtMs
@@ -204,10 +205,10 @@ test('closing an output returns its unreported text, and sends no empty report',
   output.add('reported')
   await until(() => sent.length === 1)
   output.add('returned')
-  is(await reports.close(output), 'returned')
+  is((await reports.close(output)).text, 'returned')
   // Longer than the time between two reports.
   await sleep(700)
-  equal(sent, [[{ run: 1, token: 1, text: 'reported' }]])
+  equal(sent, [[{ run: 1, token: 1, text: 'reported', omitted: 0 }]])
 })
 
 test('in an outage, the result of an attempt does not wait until its output is reported', async () => {
@@ -222,7 +223,7 @@ test('in an outage, the result of an attempt does not wait until its output is r
   await until(() => isSent)
   output.add('returned')
   // Less than the time after which an attempt loses its lease.
-  is(await Promise.race([reports.close(output), sleep(4_000)]), 'returned')
+  is((await Promise.race([reports.close(output), sleep(4_000)]))?.text, 'returned')
 })
 
 test('a node refuses what its configuration does not permit, even if the group assigns it', async (context) => {

@@ -141,7 +141,8 @@ class Runner {
       output.end()
       // Normally, the result includes the last output. But the group ignores the result of a stopped attempt.
       if (signal.aborted) await this.#reports.flush(output)
-      return { ...result, output: await this.#reports.close(output) }
+      const { text, omitted } = await this.#reports.close(output)
+      return { ...result, output: text, omitted }
     } finally {
       lock?.release()
     }

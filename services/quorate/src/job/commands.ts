@@ -188,7 +188,8 @@ export function jobCommands(cli: Command, io: Io): void {
         async (client) => {
           const run = await (id === undefined ? findLastRun(client, job, io) : findRun(client, job, id))
           if (isFollowed) return void (await follow(client, run.id, io))
-          if (run.output.start > 0) io.problem('Only the end of the output was kept')
+          if (run.output.start > 0)
+            io.problem(`The first ${run.output.start} characters of the output are no longer kept`)
           const text = await client.output(run.id)
           if (text !== '') await io.write(text)
         },

@@ -16,6 +16,13 @@ const attemptFields = {
   run: runId,
   token: z.int().min(0).describe('Fencing token of the attempt'),
   output: z.string().default('').describe('Next part of the output'),
+  omitted: z
+    .int()
+    .min(0)
+    .default(0)
+    .describe(
+      'Number of characters that are missing just before `output`. If there are any, all earlier output is dropped',
+    ),
 }
 
 /** Only the node that has assigned an attempt knows it. These commands do not reach the log. */
@@ -35,8 +42,9 @@ export const attemptCommands = {
         isStopped: z.boolean().describe('Whether the application must stop the handler now'),
       })
       .meta({ title: 'RunLease', description: 'The lease of an application on a run' }),
-    run: async ({ run, token, output }, { context, identity }) =>
-      (await context.applications.renew({ run, token, client: identity.name }, output)) ?? rejectEnded(run),
+    run: async ({ run, token, output, omitted }, { context, identity }) =>
+      (await context.applications.renew({ run, token, client: identity.name }, output, omitted)) ??
+      rejectEnded(run),
   }),
 
   endAttempt: define.command({
