@@ -4,7 +4,7 @@ import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { StoreClient } from '@quorate/client'
 import { suite } from 'uvu'
-import { equal, is } from 'uvu/assert'
+import { equal, is, match } from 'uvu/assert'
 import { temporaryFolder } from '../../../../scripts/temporary-folder.ts'
 import { type Nodes, openNodes, start, timeouts, token, until } from '../program.test-support.ts'
 
@@ -28,7 +28,7 @@ test('the command sees whole transactions, and the files survive the absence of 
 }) => {
   const folder = temporaryFolder('follow')
   const [files, log] = [join(folder, 'files'), join(folder, 'log')]
-  const exec = `echo $(cat ${files}/*) >> ${log}; test ! -e ${files}/fail`
+  const exec = `test ! -e ${files}/fail && echo $(cat ${files}/*) >> ${log}`
   const follow = () => start(['kv', 'follow', 'site/', '--to', files, '--exec', exec, '--url', nodes.url(1)])
   const runs = (): string[] => (existsSync(log) ? readFileSync(log, 'utf8').split('\n').slice(0, -1) : [])
   await putAll(client, { 'site/a': '1', 'site/b': '1', 'site/../out': 'x' })
@@ -40,7 +40,7 @@ test('the command sees whole transactions, and the files survive the absence of 
   await nodes.crash(1)
   await client.delete('site/fail')
   await nodes.restart(1)
-  await until(() => runs().length === 3)
+  await until(() => runs().length === 2)
   first.interrupt()
   is(await first.code, 130)
 
@@ -50,9 +50,26 @@ test('the command sees whole transactions, and the files survive the absence of 
   await until(() => second.problems.some((line) => line.includes('The files stay')))
   is(readFileSync(join(files, 'b'), 'utf8'), '2')
   await nodes.restart(1)
-  await until(() => runs().length === 4)
+  await until(() => runs().length === 3)
   second.interrupt()
-  equal([await second.code, runs()], [130, ['11', '22', '22', '2']])
+  equal([await second.code, runs()], [130, ['11', '22', '2']])
+})
+
+test('a command that fails or hangs is reported, and runs again without a further change', async ({
+  nodes,
+  client,
+}) => {
+  const folder = temporaryFolder('follow')
+  // The third run gets the file lock only if the children of the second one were killed, too.
+  const exec = `cd ${folder}; echo >>runs
+    case $(wc -l <runs) in 1) exit 3;; 2) flock lock sleep 999; exit;; esac; flock lock touch done`
+  await client.put('retry/a', '1')
+  const options = ['--to', join(folder, 'files'), '--exec', exec, '--exec-timeout', '6s']
+  const running = start(['kv', 'follow', 'retry/', ...options, '--url', nodes.url(2)])
+  await until(() => existsSync(join(folder, 'done')))
+  running.interrupt()
+  is(await running.code, 130)
+  match(running.problems.join('\n'), /exit code 3.*Waiting for the command.*killed after 6 s/s)
 })
 
 test.run()

@@ -1,11 +1,12 @@
 // `quorate kv follow`: keeps files equal to keys, and tells their reader about changes.
 
 import { spawn } from 'node:child_process'
-import { EventEmitter, once } from 'node:events'
+import { addAbortListener, EventEmitter, once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { ServiceError, StoreClient, type TrackedChanges } from '@quorate/client'
 import type { Io } from '@quorate/server/command-line'
 import { type Command, plain, UsageError } from '@quorate/server/command-line'
+import { announceWait, durationUpTo } from '@quorate/server/commands'
 import { withClient } from '../connection.ts'
 import { Mirror } from './mirror.ts'
 
@@ -16,8 +17,15 @@ export function followCommand(group: Command, io: Io): void {
     .argument('<prefix>', 'ends with a slash. The rest of each key is the path of its file')
     .requiredOption('--to <dir>', 'the folder')
     .option('--exec <command>', 'run this with sh after all files of a transaction have changed')
-    .action((prefix, { to, exec }, self) => {
+    .option(
+      '--exec-timeout <duration>',
+      'kill and repeat a command that takes longer; default: 2m',
+      durationUpTo(1),
+    )
+    .action((prefix, { to, exec, execTimeout = 120_000 }, self) => {
       if (!prefix.endsWith('/')) throw new UsageError('PREFIX must end with a slash, as in nginx/.')
+      if (execTimeout === 0) throw new UsageError('--exec-timeout must be a positive duration (got 0).')
+      const hook = exec === undefined ? null : new Hook(exec, execTimeout, io)
       return withClient(
         StoreClient,
         self,
@@ -25,13 +33,13 @@ export function followCommand(group: Command, io: Io): void {
         async (client) => {
           const mirror = new Mirror(to, prefix)
           let known = new Map<string, string>()
-          for await (const values of followValues(client, prefix, io)) {
+          for await (const values of followValues(client, prefix, hook, io)) {
             const { changed, rejections } = mirror.update(values)
             for (const [path, reason] of rejections)
               if (known.get(path) !== reason) io.problem(plain(`'${prefix}${path}' gets no file: ${reason}`))
             known = rejections
             if (changed > 0) await io.out(`Updated ${changed} ${changed === 1 ? 'file' : 'files'}`)
-            if (mirror.isUnsettled && (exec === undefined || (await runCommand(exec, io)))) mirror.settle()
+            if (mirror.isUnsettled && (hook === null || (await hook.run()))) mirror.settle()
           }
         },
         { role: 'reader', prefixes: { keys: [prefix] } },
@@ -39,16 +47,20 @@ export function followCommand(group: Command, io: Io): void {
     })
 }
 
-/** Pause between attempts to reach the group at the start, in milliseconds. */
+/** Pause between attempts to reach the group at the start, and after a command's first failure, in milliseconds. */
 const retryMs = 1_000
+/** The pause doubles with each further failure of the command, up to this. */
+const retryMsMax = 60_000
 
 /**
  * Yields the values of all keys by their paths, and again after each transaction. Transactions that arrive while the
  * caller is busy are joined, so it never falls behind. The map continues to change, so read it immediately.
+ * Also yields them when a failed command is due again.
  */
 async function* followValues(
   client: StoreClient,
   prefix: string,
+  hook: Hook | null,
   io: Io,
 ): AsyncGenerator<ReadonlyMap<string, string | Uint8Array>> {
   const values = new Map<string, string | Uint8Array>()
@@ -73,7 +85,10 @@ async function* followValues(
     if (hasNews) {
       hasNews = false
       yield values
-    } else await once(news, 'news', { signal: io.signal })
+    } else {
+      const timer = hook?.retryMs ? setTimeout(take, hook.retryMs, { differences: [] }) : undefined
+      await once(news, 'news', { signal: io.signal }).finally(() => clearTimeout(timer))
+    }
   }
 }
 
@@ -90,19 +105,59 @@ async function untilAvailable<Result>(ask: () => Promise<Result>, io: Io): Promi
   }
 }
 
-/** Returns whether the command has succeeded. */
-async function runCommand(command: string, io: Io): Promise<boolean> {
-  // The command has no use for the access token.
-  const { QUORATE_TOKEN: _, ...env } = process.env
-  const child = spawn('sh', ['-c', command], {
-    env,
-    stdio: ['ignore', 'inherit', 'inherit'],
-    signal: io.signal,
-  })
-  const [code, signal] = await once(child, 'exit')
-  if (code !== 0)
-    io.problem(
-      `The command has failed (${signal ?? `exit code ${code}`}). It runs again after the next change`,
-    )
-  return code === 0
+/** The command of `--exec`. */
+class Hook {
+  /** Time until a failed command runs again, in milliseconds; `null` unless the last run has failed. */
+  retryMs: number | null = null
+  readonly #command: string
+  readonly #timeoutMs: number
+  readonly #io: Io
+
+  constructor(command: string, timeoutMs: number, io: Io) {
+    this.#command = command
+    this.#timeoutMs = timeoutMs
+    this.#io = io
+  }
+
+  /** Returns whether the command has succeeded. */
+  async run(): Promise<boolean> {
+    const failure = await this.#attempt()
+    this.retryMs = failure === null ? null : Math.min(2 * (this.retryMs ?? retryMs / 2), retryMsMax)
+    if (this.retryMs !== null)
+      this.#io.problem(`The command has failed (${failure}). It runs again in ${this.retryMs / 1000} s`)
+    return failure === null
+  }
+
+  /** Returns how the command has failed; `null` if it has succeeded. */
+  async #attempt(): Promise<string | null> {
+    const { signal } = this.#io
+    signal.throwIfAborted()
+    // The command has no use for the access token.
+    const { QUORATE_TOKEN: _token, ...env } = process.env
+    // With its own process group, its children can be killed, too.
+    const child = spawn('sh', ['-c', this.#command], {
+      env,
+      stdio: ['ignore', 'inherit', 'inherit'],
+      detached: true,
+    })
+    const kill = (name: NodeJS.Signals): boolean => {
+      try {
+        return process.kill(-(child.pid as number), name)
+      } catch (error) {
+        this.#io.problem(`The command (pid ${child.pid}) cannot be stopped: ${(error as Error).message}`)
+        return false
+      }
+    }
+    let isLate = false
+    const timer = setTimeout(() => {
+      isLate = kill('SIGKILL')
+    }, this.#timeoutMs)
+    using _stop = addAbortListener(signal, () => kill('SIGTERM'))
+    using _wait = announceWait(this.#io, () => 'the command. No file changes until it ends')
+    const [code, by] = await once(child, 'exit', { signal }).finally(() => clearTimeout(timer))
+    if (code === 0) return null
+    return isLate
+      ? `killed after ${this.#timeoutMs / 1000} s: see --exec-timeout`
+      : (by ?? `exit code ${code}`)
+  }
 }

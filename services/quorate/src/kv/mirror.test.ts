@@ -1,5 +1,6 @@
 import {
   chmodSync,
+  chownSync,
   mkdirSync,
   readdirSync,
   readFileSync,
@@ -96,6 +97,42 @@ test('a later process deletes the files of deleted keys, and no others', () => {
   update({ kept: 'x' }, last)
   is(last.isUnsettled, false)
   throws(() => new Mirror(root, 'other/'), /follows the prefix 'app\/'/)
+})
+
+const isRoot = process.getuid?.() === 0
+if (!isRoot) console.log("The test with other users' files is skipped. It needs root.")
+const rootTest = isRoot ? test : test.skip
+
+rootTest("an ordinary user keeps a file's owner and group, or else leaves the file as it is", () => {
+  const [user, ownGroup, other] = [60_001, 60_002, 60_003]
+  const root = temporaryFolder('mirror')
+  chownSync(root, user, user)
+  const owners = {
+    own: [user, ownGroup],
+    group: [user, other],
+    owner: [other, ownGroup],
+    unread: [other, other],
+  } as const
+  for (const [name, [uid, gid]] of Object.entries(owners)) {
+    writeFileSync(join(root, name), 'old', { mode: 0o640 })
+    chownSync(join(root, name), uid, gid)
+  }
+  const groups = process.getgroups?.() ?? []
+  process.setgroups?.([ownGroup])
+  process.seteuid?.(user)
+  try {
+    const { rejections } = new Mirror(root, 'app/').update(
+      new Map(Object.keys(owners).map((name) => [name, 'new'])),
+    )
+    equal([...rejections.keys()], ['group', 'owner', 'unread'])
+  } finally {
+    process.seteuid?.(0)
+    process.setgroups?.(groups)
+  }
+  for (const [name, ids] of Object.entries(owners)) {
+    const { uid, gid } = statSync(join(root, name))
+    equal([uid, gid, readFileSync(join(root, name), 'utf8')], [...ids, name === 'own' ? 'new' : 'old'])
+  }
 })
 
 test.run()

@@ -91,12 +91,13 @@ export class Mirror {
     const staged = new Map<string, string>()
     for (const [path, value] of wanted) {
       if (this.#equal.get(path) === value) continue
-      const obstacle = this.#findObstacle(path, leaving)
-      if (obstacle === null) this.#stage(path, value, staged)
-      else rejections.set(path, obstacle)
+      const obstacle = this.#findObstacle(path, leaving) ?? this.#stage(path, value, staged)
+      if (obstacle !== null) rejections.set(path, obstacle)
     }
     for (const path of rejections.keys()) wanted.delete(path)
-    const files = [...wanted.keys()]
+    // A file that could not be replaced is still deleted with its key.
+    const outdated = this.#manifest.files.filter((path) => rejections.has(path) && !leaving.has(path))
+    const files = [...wanted.keys(), ...outdated]
     const changed = obsolete.length + staged.size
     if (changed > 0) this.#save({ files: [...obsolete, ...files], isUnsettled: true })
     const needed = new Set(files.flatMap(listFolders))
@@ -133,14 +134,23 @@ export class Mirror {
     return isReachable ? look(join(this.#root, path)) : undefined
   }
 
-  #stage(path: string, value: string | Uint8Array, staged: Map<string, string>): void {
+  /** Returns why the file cannot be replaced; `null` if it can, or need not be. */
+  #stage(path: string, value: string | Uint8Array, staged: Map<string, string>): string | null {
     const found = this.#find(path)
     const old = found?.isFile() ? found : undefined
     const bytes = Buffer.from(value)
-    if (old?.size === bytes.length && bytes.equals(readFileSync(join(this.#root, path)))) return
     const source = join(this.#staging, `${staged.size}`)
-    writeDurably(source, bytes, old)
+    try {
+      if (old?.size === bytes.length && bytes.equals(readFileSync(join(this.#root, path)))) return null
+      writeDurably(source, bytes, old)
+    } catch (error) {
+      const { code } = error as NodeJS.ErrnoException
+      if (old === undefined || (code !== 'EPERM' && code !== 'EACCES')) throw error
+      // With another owner or group, the same mode would let other users read a secret.
+      return `the old file stays, because this user cannot read it or keep its owner and group (${old.uid}:${old.gid}). Change them, or run as root`
+    }
     staged.set(path, source)
+    return null
   }
 
   /** Deletes a file, and the folders that this leaves empty. A folder in `needed` stays, and so keeps its permissions. */
@@ -178,11 +188,11 @@ function findUnusable(paths: readonly string[]): Map<string, string> {
   return rejections
 }
 
-/** @param old the file whose permissions the new one gets. Only root can pass on its owner */
+/** @param old the file whose owner, group and mode the new one gets */
 function writeDurably(path: string, data: string | Uint8Array, old?: Stats): void {
   const file = openSync(path, 'w')
   try {
-    if (old !== undefined && process.getuid?.() === 0) fchownSync(file, old.uid, old.gid)
+    if (old !== undefined) fchownSync(file, old.uid, old.gid)
     if (old !== undefined) fchmodSync(file, old.mode & 0o777)
     writeFileSync(file, data)
     fsyncSync(file)
