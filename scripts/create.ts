@@ -21,7 +21,7 @@ const createManifest = (name: string) => ({
   type: 'module',
   engines: workspace.engines,
   scripts: {
-    dev: 'tsx watch --clear-screen=false src/main.ts --dev',
+    dev: 'tsx watch --clear-screen=false src/main.ts --dev --storage .quorate',
     test: 'tsc && tsx --test src/*.test.ts',
     build: `quorate-build src/main.ts dist/${name}.mjs`,
   },

@@ -1,52 +1,170 @@
-// A project that follows the tutorial word for word can import everything that the packages' examples import, and can
-// test its code with vitest.
+// The project that `npm run create` makes: its scripts, and the tools that users bring. It needs the npm registry.
 
-import { spawnSync } from 'node:child_process'
-import { cpSync, readFileSync, writeFileSync } from 'node:fs'
+import { spawn, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
+import {
+  appendFileSync,
+  cpSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
+import { createServer } from 'node:net'
 import { join } from 'node:path'
+import { chromium } from 'playwright-core'
 import { test } from 'uvu'
-import { is } from 'uvu/assert'
+import { equal, is, match, ok } from 'uvu/assert'
+import { hangLimitMs, waitUntil } from '../test/support/wait-until.ts'
 import { pathsBelow } from './docs/markdown.ts'
 import { packageFolders, root } from './root.ts'
 import { temporaryFolder } from './temporary-folder.ts'
+import { outcomeOf, run, tool } from './tools.ts'
 
-const read = (path: string): string => readFileSync(join(root, path), 'utf8')
+const parent = temporaryFolder('own-project')
+const folder = join(parent, 'tickets')
+const shell = (commands: string, at = folder) => run('sh', ['-ec', commands], at)
+const create = (name: string) => outcomeOf('npm', ['--prefix', root, 'run', 'create', '--', name], parent)
 
-/** The commands of the tutorial, changed so that npm installs the other packages from the workspace. */
-const commands = (/```sh\n(npm init .*?)```/s.exec(read('docs/tutorial.md'))?.[1] ?? 'false')
-  .replaceAll('/path/to/clone', root)
-  .replaceAll(
-    /(?<=^npm install .*) (zod|tsx|typescript|esbuild|@types\/node)\b/gm,
-    ` ${root}/node_modules/$1`,
+/** Runs a command that starts a playground, as in a terminal. */
+function start(command: string, cwd = folder) {
+  const child = spawn('sh', ['-c', command], { cwd, detached: true })
+  const exit = once(child, 'close')
+  let output = ''
+  for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => (output += text))
+  return {
+    /** Waits for the next start. */
+    async started() {
+      await waitUntil(() => /in a browser|Error/.test(output) || child.exitCode !== null)
+      const [, url, page] = /Node 1 listens on (\S+).*Open (\S+)/s.exec(output) ?? []
+      ok(page, output)
+      output = ''
+      return { url, page }
+    },
+    async [Symbol.asyncDispose]() {
+      if (child.exitCode === null) process.kill(-(child.pid as number), 'SIGINT')
+      await exit
+    },
+  }
+}
+
+/** Returns the first of four free ports, below those that the kernel gives to other tests. */
+async function findPorts(first = 20_000 + (process.pid % 10_000)): Promise<number> {
+  const servers = [0, 1, 2, 3].map((place) => createServer().listen(first + place, '127.0.0.1'))
+  const outcomes = await Promise.allSettled(servers.map((server) => once(server, 'listening')))
+  for (const server of servers) server.close()
+  return outcomes.every(({ status }) => status === 'fulfilled') ? first : findPorts(first + 4)
+}
+
+test('one command creates a project, whose tests pass', async () => {
+  const { end, errors } = await create('tickets')
+  is(end, 0, errors)
+  match(await shell('npm test'), /pass 2\n/)
+})
+
+test('a folder with files, or with a name that no service can have, is rejected', async () => {
+  for (const name of ['tickets', "Ann's", 'quorate']) is((await create(name)).end, 2, name)
+  equal(readdirSync(parent), ['tickets'])
+})
+
+test('the project can import everything that the examples of the packages import', async () => {
+  const pages = [...packageFolders.map((each) => `${each}/README.md`), ...pathsBelow('docs/core', '.md')]
+  const names = pages.flatMap(
+    (page) =>
+      readFileSync(join(root, page), 'utf8').match(/(?<= from )'(@quorate|quorate|zod)\b.*'$/gm) ?? [],
   )
+  writeFileSync(join(folder, 'imports.js'), names.map((name) => `import ${name}\n`).join(''))
+  await shell('node imports.js')
+})
 
-const pages = [
-  ...packageFolders.map((folder) => `${folder}/README.md`),
-  ...pathsBelow('docs/core', '.md'),
-].map(read)
-const imported = new Set(
-  pages.flatMap((page) => page.match(/(?<= from )'(@quorate|quorate|zod)\b.*'$/gm) ?? []),
-)
+test('npm run build gives one file with the native code for both kinds of hosts', async () => {
+  await shell('npm run build')
+  equal(readdirSync(join(folder, 'dist')), ['tickets.mjs'])
+  const code = readFileSync(join(folder, 'dist/tickets.mjs'), 'utf8')
+  // esbuild names each file that it includes in a comment.
+  for (const cpu of ['x64', 'arm64']) ok(code.includes(`/linux_${cpu}/koffi.node\n`), cpu)
+  match(await shell('dist/tickets.mjs --help'), 'Usage: tickets')
+})
 
-const folder = temporaryFolder('own-project')
+const executablePath = spawnSync('which', ['chromium'], { encoding: 'utf8' }).stdout.trim()
+if (executablePath === '')
+  console.log('npm run dev is skipped. It needs a browser: apt-get install chromium.')
+const inBrowser = executablePath === '' ? test.skip : test
 
-test('the commands of the tutorial create a project that can import the packages', () => {
-  writeFileSync(join(folder, 'main.ts'), [...imported].map((name) => `await import(${name})\n`).join(''))
-  // Uses the sources, so that the clone need not be built.
-  const sources = { npm_config_offline: 'true', NODE_OPTIONS: '--conditions=@quorate/source' }
-  const env = { ...process.env, ...sources, HOME: folder }
-  const { status, stderr } = spawnSync('sh', ['-ec', commands], { cwd: folder, encoding: 'utf8', env })
-  is(status, 0, stderr)
+inBrowser('under npm run dev, a save keeps the data and the open playground', async () => {
+  await using dev = start(`npm run dev -- --port ${await findPorts()}`)
+  const first = await dev.started()
+  await using browser = await chromium.launch({ executablePath, args: ['--no-sandbox'] })
+  const page = await browser.newPage()
+  page.setDefaultTimeout(hangLimitMs)
+  await page.goto(first.page)
+  const add = async (by: number, sum: number) => {
+    is(await shell(`npx tsx src/main.ts call add ${by} --url ${first.url}`), `${sum}\n`)
+    await page.getByRole('region', { name: 'Node 3' }).getByText(`add ${by}`).waitFor()
+  }
+  await add(1, 1)
+  const file = join(folder, 'src/service.ts')
+  appendFileSync(file, '// saved\n')
+  equal(await dev.started(), first)
+  await add(2, 3)
+  writeFileSync(file, readFileSync(file, 'utf8').replace('{ value: 0 }', '{ value: 100 }'))
+  equal(await dev.started(), first)
+  await add(4, 104)
+})
+
+test('with linked packages, --dev can write into a pipe', async () => {
+  const linked = temporaryFolder('linked')
+  symlinkSync(join(root, 'node_modules'), join(linked, 'node_modules'))
+  const flags = '--bundle --packages=external --format=esm'
+  await shell(`npx esbuild src/main.ts ${flags} --outfile=${linked}/service.mjs`)
+  await using dev = start('NODE_PATH= node service.mjs --dev --port 0 | tee log', linked)
+  await dev.started()
 })
 
 // The pool `vmForks` runs tests as jest does: in a realm of their own, where `require` cannot load an ES module.
 for (const pool of ['forks', 'vmForks'])
-  test(`the project's tests pass under vitest with the pool ${pool}`, () => {
+  test(`the project's tests pass under vitest with the pool ${pool}`, async () => {
     cpSync(join(root, 'scripts/own-project'), folder, { recursive: true })
-    const vitest = join(root, 'node_modules/.bin/vitest')
-    const options = { cwd: folder, encoding: 'utf8' } as const
-    const { status, stdout, stderr } = spawnSync(vitest, ['run', '--pool', pool], options)
-    is(status, 0, `${stdout}${stderr}`)
+    await run(tool('vitest'), ['run', '--pool', pool], folder)
   })
+
+test('with the oldest supported zod, pageOf compiles, and the OpenAPI document has its schema', async () => {
+  writeFileSync(
+    join(folder, 'src/pages.ts'),
+    `import { DevGroup, defineService, operationsOf, pageFields, pageOf } from '@quorate/server'
+    import { z } from 'zod'
+    import { machine } from './service.ts'
+    const list = operationsOf<typeof machine>().query({
+      summary: 'Lists',
+      role: 'reader',
+      input: z.object(pageFields),
+      result: pageOf(z.object({ colour: z.string() })),
+      run: () => ({ items: [], cursor: null }),
+    })
+    await using group = await DevGroup.open(defineService({ machine, queries: { list } }), { log: null })
+    console.log(await (await fetch(group.url(1) + '/openapi.json')).text())`,
+  )
+  match(await shell('npm install --prefer-offline zod@4.3.5; npx tsc; npx tsx src/pages.ts'), '"colour"')
+})
+
+test('TypeScript 5.8 finds the client and its types with the settings of tsc --init', async () => {
+  await shell('npm install --prefer-offline --save-dev typescript@5.8.3')
+  const app = join(folder, 'app')
+  mkdirSync(app)
+  writeFileSync(join(app, 'package.json'), '{}')
+  cpSync(join(folder, 'src/service.ts'), join(app, 'service.ts'))
+  writeFileSync(
+    join(app, 'main.ts'),
+    `import { connect } from '@quorate/client'
+    import type { service } from './service'
+    const client = connect<typeof service>('http://127.0.0.1:1')
+    const add = (): Promise<number> => client.submit.add(1)
+    // @ts-expect-error
+    const addText = () => client.submit.add('1')
+    console.log(typeof client.submit.add)`,
+  )
+  match(await shell('PATH=../node_modules/.bin:$PATH; tsc --init; tsc; node main.js', app), /function\n$/)
+})
 
 test.run()

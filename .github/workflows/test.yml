@@ -1,4 +1,4 @@
-# The jobs run as root in privileged containers of Debian 12, because each node of a test cluster is a network namespace.
+# The Linux jobs run as root in privileged containers of Debian 12, because each node of a test cluster is a network namespace.
 name: test
 
 on:
@@ -27,6 +27,21 @@ jobs:
       - uses: actions/checkout@v5
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: npm test
+
+  # Only development works on macOS, which has no Corosync.
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+          package-manager-cache: false
+      - run: npm start -- --once
+      - run: node --import tsx --conditions=@quorate/source test/guides/laptop.long.test.ts
+      - run: npm run create -- "$RUNNER_TEMP/tickets"
+      - run: cd "$RUNNER_TEMP/tickets" && npm test && npm run build
 
   test-all:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'

@@ -47,7 +47,8 @@ async function checkTarballs(tarballs: readonly string[]): Promise<void> {
   equal((await Promise.all(tarballs.map(contentProblems))).flat(), [])
   for (const tarball of tarballs) {
     await run(tool('publint'), ['run', tarball, '--strict'])
-    await run(tool('attw'), [tarball, '--profile', 'esm-only'])
+    // `tsc --init` of TypeScript 5.8 ignores `exports`, and needs `types` and `typesVersions`. Node.js can require ES modules.
+    await run(tool('attw'), [tarball, '--ignore-rules', 'cjs-resolves-to-esm'])
   }
 }
 

@@ -12,17 +12,22 @@ import {
   chmodSync,
   closeSync,
   constants,
+  existsSync,
   fchownSync,
   fstatSync,
   mkdirSync,
+  mkdtempSync,
   openSync,
   readdirSync,
   renameSync,
+  rmSync,
   statSync,
+  symlinkSync,
 } from 'node:fs'
 import { unlink } from 'node:fs/promises'
 import { connect, createServer } from 'node:net'
-import { join } from 'node:path'
+import { tmpdir } from 'node:os'
+import { dirname, join, resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 
 export interface DirectoryLock {
@@ -101,6 +106,8 @@ async function listen(folder: OpenFolder, name: SocketName): Promise<DirectoryLo
   }
 }
 
+const hasProc = (): boolean => existsSync('/proc/self/fd')
+
 /** Linux's O_PATH, which Node.js does not name. It opens a file of any kind, but not for reading or writing. */
 const onlyPath = 0o10000000
 
@@ -109,7 +116,7 @@ const onlyPath = 0o10000000
  * `listen` would follow a link that has replaced the socket, and make any file writable.
  */
 function openToAll(socket: string): void {
-  if (process.platform !== 'linux') {
+  if (!hasProc()) {
     chmodSync(socket, 0o777)
     return
   }
@@ -160,9 +167,10 @@ interface OpenFolder {
 
 /** Opens the folder of the lock, and creates it if it is missing. @throws {Error} it is a symbolic link */
 function openFolder(folder: string): OpenFolder {
+  if (!hasProc()) return linkFolder(folder)
   const isNew = mkdirSync(folder, { recursive: true, mode: 0o700 }) !== undefined
   const fd = openSync(folder, constants.O_RDONLY | constants.O_DIRECTORY | constants.O_NOFOLLOW)
-  const path = process.platform === 'linux' ? `/proc/self/fd/${fd}` : folder
+  const path = `/proc/self/fd/${fd}`
   try {
     // If root reads the storage first, the folder must still belong to the replica's user.
     if (isNew && process.getuid?.() === 0) {
@@ -174,6 +182,18 @@ function openFolder(folder: string): OpenFolder {
     throw error
   }
   return { path, close: () => closeSync(fd) }
+}
+
+/** Without /proc, as on macOS, a link gives the short path. It follows names, so it is safe only in our own directory. */
+function linkFolder(folder: string): OpenFolder {
+  const { uid } = statSync(dirname(folder))
+  if (uid !== process.getuid?.())
+    throw new Error(`it belongs to user ${uid}. On a system without /proc, run this as that user`)
+  mkdirSync(folder, { recursive: true, mode: 0o700 })
+  const parent = mkdtempSync(join(tmpdir(), 'lock-'))
+  const path = join(parent, 'to')
+  symlinkSync(resolve(folder), path)
+  return { path, close: () => rmSync(parent, { recursive: true }) }
 }
 
 const isSocketName = (name: string): name is SocketName => /^\d+\.\d+$/.test(name)

@@ -27,7 +27,7 @@ async function run(...options: string[]): Promise<readonly [code: number, output
 test('a wrong command line is reported before anything is opened', async () => {
   const cases = [
     [['--help'], 0, /--group.*--port.*--storage.*--insecure.*--operator.*--dev/s],
-    [['--dev', '--storage', 'x'], 2, /'--dev' cannot be used with option '--storage/],
+    [['--dev', '--operator', 'x'], 2, /'--dev' cannot be used with option '--operator/],
     [['--tls-cert', 'x'], 2, /^--tls-cert and --tls-key must be given together/],
     // The message is one line without a stack trace.
     [['--tls-cert', '/nowhere', '--tls-key', '/nowhere'], 1, /^Cannot use certificate \/nowhere[^\n]*\n$/],

@@ -32,8 +32,9 @@ import {
 } from './command-line/index.ts'
 import { defaultSocket } from './command-line/nodes.ts'
 import { isJournal, type LogFormat, openLog } from './log.ts'
+import { SavedData } from './playground/saved-data.ts'
 import { servePlayground } from './playground/serve.ts'
-import { openMemoryStage } from './playground/stage.ts'
+import { type Disks, openMemoryStage } from './playground/stage.ts'
 import { respondDuringReplay } from './replay-probes.ts'
 import { notifyReplay, notifySystemd } from './systemd/index.ts'
 import { addVerbs } from './verbs.ts'
@@ -212,16 +213,8 @@ export function serveCommand<M extends Machine, Own = object>(program: ServiceCl
     .addOption(
       new Option(
         '--dev',
-        'run three nodes in this process, without Corosync, at --port and the next two ports, and a playground to crash them at the port after these. They lose their data when they stop',
-      ).conflicts([
-        'directPort',
-        'advertise',
-        'storage',
-        'policy',
-        'acceptHistory',
-        'operator',
-        'configPrefix',
-      ]),
+        'run three nodes in this process, without Corosync, at --port and the next two ports, and a playground to crash them at the port after these. With --storage, they keep their data and the token, until the machine no longer fits the data',
+      ).conflicts(['directPort', 'advertise', 'policy', 'acceptHistory', 'operator', 'configPrefix']),
     )
     .action((options) => run(program, options as typeof options & Own))
 }
@@ -343,13 +336,21 @@ async function readAddresses(map: Cmap): Promise<string[]> {
 
 function runThree<M extends Machine>(
   service: Service<M> & Pick<ServiceCli<M>, 'examples'>,
-  { host, port }: Options,
+  { host, port, storage }: Options,
   access: Access,
   log: Logger,
 ): Promise<void> {
-  const options = { ...access, host, port, log, isQuiet: true, showsBugs: true }
+  // The developer's own web page has another port, such as Vite's 5173.
+  const allowedHosts = [...(access.allowedHosts ?? []), 'localhost', '127.0.0.1']
+  const options = { ...access, allowedHosts, host, port, log, isQuiet: true, showsBugs: true }
+  const saved =
+    storage === undefined ? null : new SavedData(storage, `${access.group}.${service.machine.name}`)
   return servePlayground({
-    openStage: (pageUrl) => openMemoryStage(service, { ...options, pageUrl }),
+    openStage(pageUrl) {
+      const open = (disks?: Disks) => openMemoryStage(service, { ...options, pageUrl }, disks)
+      return saved?.openStage(open, log) ?? open()
+    },
+    savedToken: saved?.token,
     port,
     log,
     signal: interruption(),

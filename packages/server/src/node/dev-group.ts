@@ -10,7 +10,10 @@ import { type NodeOptions, type OpenNode, openNode } from './node.ts'
 export interface DevOptions
   extends Omit<NodeOptions, 'group' | 'transport' | 'voters' | 'storage' | 'signal'> {
   /** Returns the options that differ between the nodes, such as `map`. Called at each start of a node. */
-  readonly optionsOf?: (nodeid: number, transport: Transport) => Partial<NodeOptions>
+  readonly optionsOf?: (
+    nodeid: number,
+    transport: Transport,
+  ) => Partial<NodeOptions> | Promise<Partial<NodeOptions>>
   /** Default: `dev`. */
   readonly group?: string
   /** False: requests need a token, as they do outside of development. Default: true. */
@@ -127,7 +130,7 @@ export class DevGroup<M extends Machine> {
       transport,
       voters: nodeids,
       log: log?.child({}, { msgPrefix: `Node ${nodeid}: ` }) ?? log,
-      ...optionsOf?.(nodeid, transport),
+      ...(await optionsOf?.(nodeid, transport)),
     })
     this.#open.set(nodeid, node)
     const before = this.#urls.get(nodeid)

@@ -57,8 +57,8 @@ export function Playground(): JSX.Element | null {
   if (state === 'lost')
     return (
       <p class="panel" role="alert">
-        The playground has stopped, or this tab lacks its token. Open the address that it printed when it
-        started.
+        The playground is restarting or has stopped, or this tab lacks its token. Open the address that it
+        printed when it started.
       </p>
     )
   const last = Math.max(0, ...state.nodes.map(({ report }) => report?.entries.at(-1)?.index ?? 0))

@@ -2,7 +2,7 @@
 // That server does not listen itself. So the port can start to use TLS, or move to other addresses, while it is in use.
 
 import { constants } from 'node:crypto'
-import { readFileSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import type { Server as HttpServer } from 'node:http'
 import { createServer, type Socket } from 'node:net'
 import { createServer as createTlsServer, type Server as TlsServer } from 'node:tls'
@@ -20,7 +20,9 @@ export interface PortLimits {
 
 /** If clients could use up all open files, the process would crash. With `--dev`, three nodes share the limit. */
 export function readPortLimits(): PortLimits {
-  const [, files = 1_024] = /^Max open files +(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8')) ?? []
+  // Only Linux has this file.
+  const limits = existsSync('/proc/self/limits') ? readFileSync('/proc/self/limits', 'utf8') : ''
+  const [, files = 1_024] = /^Max open files +(\d+)/m.exec(limits) ?? []
   const connectionsMax = Math.floor(Number(files) / 4)
   return { connectionsMax, arrivalsMax: Math.min(1_024, connectionsMax / 2), arrivalMs: 10_000 }
 }

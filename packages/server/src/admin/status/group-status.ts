@@ -270,8 +270,18 @@ export class GroupStatus {
       commitsPerSecond: this.load.samples.at(-1)?.commitsPerSecond ?? 0,
       latencyMs: this.load.latencyMs,
       openCommands: pending.commands,
-      memoryBytes: process.memoryUsage.rss(),
+      memoryBytes: readMemoryBytes(),
       startedMs: Math.round(performance.timeOrigin),
     }
+  }
+}
+
+/** On Linux without /proc, Node.js knows only the peak of the resident memory. */
+function readMemoryBytes(): number {
+  try {
+    return process.memoryUsage.rss()
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
+    return process.resourceUsage().maxRSS * 1024
   }
 }

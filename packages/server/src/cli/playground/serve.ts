@@ -23,6 +23,8 @@ export interface PlaygroundOptions {
   /** Port of the first node. The playground listens on 127.0.0.1, after the three nodes. 0 stands for any free port. */
   readonly port: number
   readonly log: Logger
+  /** The token of nodes that keep their data. Default: a new one. */
+  readonly savedToken?: string | undefined
   /** Stops the playground. */
   readonly signal: AbortSignal
   /** Returns shell commands to print. */
@@ -34,28 +36,32 @@ export interface PlaygroundOptions {
 
 /** @throws {Error} a port is in use, or a node does not start. Nothing is left running then */
 export async function servePlayground(options: PlaygroundOptions): Promise<void> {
-  const { port, log, examples, tour = [], load } = options
+  const { port, log, examples, tour = [], load, savedToken } = options
   const failed = new AbortController()
   const signal = AbortSignal.any([options.signal, failed.signal])
-  const token = generateToken()
+  const token = savedToken ?? generateToken()
   const app = Fastify({ forceCloseConnections: true }).withTypeProvider<ZodTypeProvider>()
   let playground: Playground | undefined
-  addRoutes(app, token, () => {
-    if (playground === undefined) throw new RequestError(503, 'starting', 'The nodes are starting. Try again')
-    return playground
+  // Requests wait for the nodes. After an error status, the `EventSource` of an open page would never reconnect.
+  let markStarted = (): void => {}
+  const started = new Promise<void>((resolve) => {
+    markStarted = resolve
   })
+  app.addHook('onRequest', () => started)
+  addRoutes(app, token, () => playground as Playground)
   try {
     await app.ready()
     const pageUrl = `http://127.0.0.1:${await listen(app.server, port && port + nodeids.length)}`
     playground = new Playground(await options.openStage(pageUrl), tour, signal)
     await playground.stage.addToken(token)
+    markStarted()
     const urls = listUrls(playground)
     for (const [place, url] of urls.entries()) log.info(`Node ${place + 1} listens on ${url}`)
     const commands = examples?.(urls, token) ?? []
     if (commands.length > 0)
       log.info(`Try these commands in another terminal:\n\n  ${commands.join('\n  ')}\n`)
     log.info(
-      `Open ${pageUrl}/#token=${token} in a browser. Press Ctrl-C to stop these nodes, which then lose their data`,
+      `Open ${pageUrl}/#token=${token} in a browser. Press Ctrl-C to stop these nodes, which then ${savedToken ? 'keep' : 'lose'} their data`,
     )
     await Promise.all([load?.(urls, token, signal), signal.aborted || once(signal, 'abort')])
   } finally {

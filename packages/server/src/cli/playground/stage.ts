@@ -1,7 +1,7 @@
 // Where the nodes of a playground run, and the stage of `--dev`: three replicas in this process.
 
 import { MemoryMap } from '@quorate/cmap-config'
-import { type Machine, MemoryDisk } from '@quorate/core'
+import { type Machine, MemoryDisk, type Storage } from '@quorate/core'
 import type { PlaygroundReport, PlaygroundState } from '@quorate/page'
 import { DevGroup, type DevOptions } from '../../node/dev-group.ts'
 import type { OpenNode } from '../../node/node.ts'
@@ -30,20 +30,41 @@ export interface Stage {
   close(): Promise<void>
 }
 
+/** The disks of the nodes. */
+export interface Disks {
+  open(node: number): Promise<Storage>
+  /** Drops the writes that are not complete. */
+  crash?(node: number): void
+  wipe(node: number): void
+}
+
+function createMemoryDisks(): Disks {
+  const disks = new Map<number, MemoryDisk>()
+  return {
+    async open(node) {
+      const disk = disks.get(node) ?? new MemoryDisk()
+      disks.set(node, disk)
+      return disk.open()
+    },
+    crash: (node) => disks.get(node)?.crash(),
+    wipe: (node) => void disks.delete(node),
+  }
+}
+
 /** @throws {Error} a port is in use. Nothing is left running then */
 export async function openMemoryStage<M extends Machine>(
   service: Service<M>,
   options: DevOptions,
+  disks: Disks = createMemoryDisks(),
 ): Promise<Stage> {
-  const disks = new Map<number, MemoryDisk>()
   const hosts = new Map<number, { readonly map: MemoryMap; readonly probe: Probe }>()
   const group = await DevGroup.open(service, {
     ...options,
-    optionsOf(node, transport) {
-      const [disk, map, probe] = [disks.get(node) ?? new MemoryDisk(), new MemoryMap(), new Probe()]
-      disks.set(node, disk)
+    async optionsOf(node, transport) {
+      const map = new MemoryMap()
+      const probe = new Probe()
       hosts.set(node, { map, probe })
-      return { map, ...probe.options(node, transport, disk.open()) }
+      return { map, ...probe.options(node, transport, await disks.open(node)) }
     },
   })
   const find = (node: number) =>
@@ -58,10 +79,10 @@ export async function openMemoryStage<M extends Machine>(
     },
     async crash(node) {
       group.network.crashNode(node)
-      disks.get(node)?.crash()
+      disks.crash?.(node)
       await group.crash(node)
     },
-    wipe: async (node) => void disks.delete(node),
+    wipe: async (node) => disks.wipe(node),
     async restart(node) {
       group.network.restartNode(node)
       await group.restart(node)
