@@ -51,7 +51,6 @@ export const responseMeanings: Readonly<Record<string, string>> = {
   'wrong-node': 'The request is for another node. Send it to that node.',
   rejected: 'The change of the voters or the `force` would do harm, or is needless. The message says why.',
   'run-ended': 'The run has ended or was given up. Stop its handler.',
-  starting: 'The nodes of the playground are starting. Try again.',
   superseded: 'The group was upgraded, forced or restored since this event. Start the stream over.',
   'tls-needed': 'Other hosts must use HTTPS.',
   'token-used': 'Another host has used this join token.',

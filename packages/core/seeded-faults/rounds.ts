@@ -372,6 +372,19 @@ export const faultsInRounds = {
     text: 'isOrdinary && haveBase',
     becomes: 'isOrdinary',
   },
+  'held-state-tried': {
+    rule: 'R5.49',
+    fault: 'The group switches despite a hold that the coordinator had not applied yet.',
+    file: 'protocol/round/trial.ts',
+    text: 'if (state.isUpgradeHeld) endTrial(state)',
+    becomes: 'if (false) endTrial(state)',
+  },
+  'rounds-while-held': {
+    rule: 'R5.49',
+    fault: 'A group whose upgrade is held starts one round after the other.',
+    file: 'protocol/round/upgrade.ts',
+    text: '!isUpgradeHeld && ',
+  },
 
   // Choosing the log
 

@@ -6,6 +6,9 @@ import { Journal } from './journal.ts'
 /** Maximum number of characters of all keys and values. Each digest of the state reads all of them. */
 export const metadataLengthMax: number = 4 * 1024 * 1024
 
+/** Key of the record that exists while the group's upgrades are held (R5.49). */
+export const upgradeHoldKey = '$upgrade-hold'
+
 /** The input of `$metadata`. The values are JSON, and `null` stands for a record that does not exist. */
 export interface MetadataChange {
   readonly key: string

@@ -35,6 +35,7 @@ import {
 import type { HistoryLog } from './history.ts'
 import { KeyedCommands } from './idempotency.ts'
 import { explain, type MachineFailure } from './machine-failure.ts'
+import { upgradeHoldKey } from './metadata.ts'
 import { type Migration, migrate } from './migration.ts'
 import { Pacer, runSteps, type Steps } from './pacer.ts'
 import { type CommandOutcome, type CommandResponse, outcomesOf } from './responses.ts'
@@ -166,6 +167,11 @@ export class ReplicatedState<State = unknown> {
   /** The effects that have not ended, and the processes that perform them. Callers must not change them. */
   get effects(): Effects {
     return this.#readableGroup.effects
+  }
+
+  /** Whether an operator keeps the group from raising its versions (R5.49). */
+  get isUpgradeHeld(): boolean {
+    return this.metadata.has(upgradeHoldKey)
   }
 
   /** The values of the metadata as JSON. Each change replaces the map. */

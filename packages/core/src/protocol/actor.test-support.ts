@@ -280,6 +280,7 @@ export class ModelMachine {
       openCommandsMax,
       timeMs,
       nextTimerMs: null,
+      isUpgradeHeld: this.words.lastIndexOf('hold') > this.words.lastIndexOf('release'),
       timeOfDay,
     }
   }

@@ -39,7 +39,7 @@ import { refuse } from './round/refuse.ts'
 import { holdBackMs, notePause } from './round/slow-members.ts'
 import { isImpostor } from './round/strangers.ts'
 import { mayTakeOver, rankOf, resetTakeover } from './round/takeover.ts'
-import { onTrial, onTried, requestTrial } from './round/trial.ts'
+import { noteHold, onTrial, onTried, requestTrial } from './round/trial.ts'
 import { isUpgradeRoundDue } from './round/upgrade.ts'
 import { onDown, onQuorum, onUp, onView } from './round/view.ts'
 import { isRoleChangeDue, noteFenced } from './round/votequorum.ts'
@@ -205,6 +205,7 @@ function receive(state: State, received: Received): void {
 function onApplied(state: State, applied: AppliedInput): void {
   noteAppliedTime(state, applied)
   state.applied = applied.index
+  noteHold(state, applied)
   noteSession(state, applied)
   forgetOld(state)
 }

@@ -99,6 +99,8 @@ export interface AppliedInput {
   /** When the next timer is due, in cluster time. */
   readonly nextTimerMs: number | null
   readonly timeOfDay: TimeOfDay
+  /** Whether an operator keeps the group from raising its versions (R5.49). */
+  readonly isUpgradeHeld: boolean
 }
 
 /** An order to change the voters (R5.39). Both lists are ascending and not empty. */

@@ -393,6 +393,8 @@ export class State {
   force: Force | null = null
   /** The order to change the voters, until this replica adopts an epoch with other voters (R5.39). */
   change: ChangeState | null = null
+  /** Whether upgrades are held in the state at `applied` (R5.49). */
+  isUpgradeHeld = false
   /** The last trial migration, or `null` (R5.43). */
   trial: Trial | null = null
   /** If `trial` has failed, the first view from this time on forgets it. */

@@ -49,7 +49,7 @@ export class Applier {
   }
 
   appliedInput(): AppliedInput {
-    const { index, openCommandsMax, timeMs, nextTimerMs, timeOfDay } = this.#replicated
+    const { index, openCommandsMax, timeMs, nextTimerMs, timeOfDay, isUpgradeHeld } = this.#replicated
     return {
       type: 'applied',
       index,
@@ -60,6 +60,7 @@ export class Applier {
       timeMs,
       nextTimerMs,
       timeOfDay,
+      isUpgradeHeld,
     }
   }
 

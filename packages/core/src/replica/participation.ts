@@ -143,17 +143,21 @@ export class Participation {
   /** Entries up to `index` are applied. The first entry after the base is the epoch's VIEW entry (R5.18). */
   applied(index: Index): void {
     this.#applied = index
-    if (this.primary || this.#base === null || index <= this.#base) return
+    if (!this.primary && this.#base !== null && index > this.#base) this.#becomePrimary(index, this.#base)
+    // Any entry can hold the upgrade for which the callers wait (R5.49).
+    if (this.#waiters.size > 0 && this.isReady) for (const settle of this.#waiters) settle()
+  }
+
+  #becomePrimary(index: Index, base: Index): void {
     this.primary = true
     this.quorumLost = false
     this.obstacle = null
     this.#stopGrace()
     this.#options.publish('primary', {})
-    this.#reportTransfer(this.#base)
+    this.#reportTransfer(base)
     if (this.#behind) this.#options.publish('current', { index, snapshot: this.#snapshot })
     this.#behind = false
     this.#snapshot = null
-    if (this.isReady) for (const settle of this.#waiters) settle()
     this.#options.quorumFound()
   }
 

@@ -7,6 +7,7 @@ import type { Commands, EventOf, Machine, StateOf } from '../machine/define-mach
 import { checkLabels } from '../machine/effects/labels.ts'
 import { History } from '../machine/history.ts'
 import type { MachineView } from '../machine/machine-view.ts'
+import { upgradeHoldKey } from '../machine/metadata.ts'
 import { listEffects, listTimers, type PendingEffect, type PendingTimer } from '../machine/pending-work.ts'
 import type { ReadonlyTable, TableChange } from '../machine/tables/table.ts'
 import type { ReplicaBounds } from '../model/limits-and-timeouts.ts'
@@ -446,6 +447,25 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
    */
   resume(options: ResumeOptions = {}): Promise<void> {
     return this.#runtime.drains.resume(options)
+  }
+
+  /**
+   * Keeps the group at its versions until `releaseUpgrades`, even if all voters have a newer build. So each node can
+   * still return to its old build. A switch that has already started finishes first: `version` shows the held version.
+   *
+   * @throws {QuorateError} as `metadata.update`, because the hold is the record `$upgrade-hold`
+   */
+  async holdUpgrades(options: CallOptions = {}): Promise<void> {
+    await this.#runtime.metadata.update(upgradeHoldKey, () => true, options)
+  }
+
+  /**
+   * Lets the group switch once all voters have a newer build. The event `migrated` reports the switch.
+   *
+   * @throws {QuorateError} `NoQuorum`, `DeadlineExceeded`, `Aborted`
+   */
+  async releaseUpgrades(options: CallOptions = {}): Promise<void> {
+    await this.#runtime.metadata.update(upgradeHoldKey, () => undefined, options)
   }
 
   /**

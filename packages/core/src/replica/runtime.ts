@@ -228,7 +228,9 @@ export class ReplicaRuntime {
       timeouts: () => this.bounds.timeouts,
       publish: (name, event) => this.events.publish(name, event),
       fetched: () => this.loop.engine.state.fetched,
-      isTransitional: () => isUpgradeImminent(this.loop.engine.state) || awaitsVote(this.loop.engine.state),
+      isTransitional: () =>
+        (isUpgradeImminent(this.loop.engine.state) && !this.loop.replicated.isUpgradeHeld) ||
+        awaitsVote(this.loop.engine.state),
       quorumLost: () => {
         this.reads.fail(noQuorum(this.participation))
         this.#cancelOutageWarning()

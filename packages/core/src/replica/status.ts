@@ -42,6 +42,8 @@ export interface ReplicaStatus {
   readonly primary: boolean
   /** The group's leader (see `whileLeading`). `null` if there is none, or if this replica does not know it. */
   readonly leader: Leader | null
+  /** True from `replica.holdUpgrades` until `replica.releaseUpgrades`. */
+  readonly isUpgradeHeld: boolean
   /** When the drain of this replica ends; `null` if it is not draining. The event `drain` reports changes. */
   readonly drainingUntil: DrainEnd | null
   /** The nodes that are draining, sorted by node id: see `replica.drain`. */
@@ -137,6 +139,7 @@ export function statusOf(runtime: ReplicaRuntime): ReplicaStatus {
     unconnected: peers.filter((peer) => ![self, ...connections].some((each) => sameMember(each, peer))),
     primary,
     leader,
+    isUpgradeHeld: runtime.loop.replicated.isUpgradeHeld,
     drainingUntil: runtime.drains.until,
     drains: runtime.drains.all,
     failureDetectionMs: effects.nodes.failureDetectionMs,

@@ -9,8 +9,11 @@ import { MemoryDisk } from '../in-process/memory-storage.ts'
 import { combine } from '../machine/combine.ts'
 import { defineMachine, type Machine } from '../machine/define-machine.ts'
 import { Table } from '../machine/tables/table.ts'
+import type { Notice } from '../protocol/output.ts'
+import { systemClock } from './clock.ts'
 import { until } from './cluster.test-support.ts'
 import { openReplica } from './open-replica.ts'
+import { Participation } from './participation.ts'
 import type { Replica } from './replica.ts'
 
 const test = suite('upgrade')
@@ -354,6 +357,25 @@ test('a faulty migrate is reported on the first upgraded node', async () => {
   await using upgraded = await open(faulty)
   assert.is((await upgraded.once('warning')).notice, 'machine-failed')
   assert.is(await second.submit.add(1), 2)
+})
+
+test('ready() resolves if a hold arrives while it waits for the switch', async () => {
+  let isHeld = false
+  const participation = new Participation({
+    clock: systemClock,
+    timeouts: () => ({ noQuorumMs: 60_000 }),
+    fetched: () => ({ bytes: 0, donor: null }),
+    isTransitional: () => !isHeld,
+    publish() {},
+    quorumLost() {},
+    quorumFound() {},
+  })
+  const ready = participation.ready({ deadlineMs: 1 })
+  participation.notice({ notice: 'adopted', base: 0 } as Notice)
+  participation.applied(1)
+  isHeld = true
+  participation.applied(2)
+  await ready
 })
 
 test.run()

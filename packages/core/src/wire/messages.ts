@@ -135,10 +135,11 @@ export interface Install extends Omit<ViewBody, 'type'> {
   readonly upgrade: Upgrade | null
 }
 
-/** A higher version of the machine that all participants can run (R5.43). */
+/** Higher versions that all participants can run (R5.43). */
 interface Upgrade {
+  /** Version of the machine. It is the agreed one if only the protocol's version rises. */
   readonly version: number
-  /** True if the participants try the migration in this epoch. Otherwise the group waits for voters to catch up. */
+  /** True if the participants try the migration in this epoch. Otherwise the group waits for voters, or for a release. */
   readonly isTrial: boolean
 }
 

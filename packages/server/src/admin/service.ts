@@ -9,6 +9,7 @@ import { machineQueries } from './machine/operations.ts'
 import { drainCommands, getDrain } from './members/drains.ts'
 import { reportFenced } from './members/fencing.ts'
 import { forceCommand } from './members/force.ts'
+import { upgradeCommands } from './members/upgrades.ts'
 import { changeVotersCommand } from './members/voters.ts'
 import { monitoringRoutes } from './monitoring/health-and-metrics.ts'
 import { settingCommands, settingQueries } from './settings/operations.ts'
@@ -25,6 +26,7 @@ export function mountAdmin(context: AdminContext, prefixKinds: readonly string[]
       ...delegationCommands(prefixKinds),
       ...tlsCommands(prefixKinds),
       ...drainCommands,
+      ...upgradeCommands,
       ...settingCommands,
       changeVoters: changeVotersCommand,
       reportFenced,

@@ -24,6 +24,8 @@ const withoutKey: Readonly<Record<string, readonly string[]>> = {
   'A copy asks for the state that the first request has made': [
     'POST /commands/admin/drain',
     'POST /commands/admin/resume',
+    'POST /commands/admin/holdUpgrades',
+    'POST /commands/admin/releaseUpgrades',
     'POST /commands/admin/delegate',
     'POST /commands/admin/endDelegation',
     'POST /commands/admin/setSetting',

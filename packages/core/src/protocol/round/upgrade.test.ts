@@ -1,4 +1,4 @@
-// The names of a version, and the trial that precedes a higher version (R5.42, R5.43).
+// The names of a version, and the trial that precedes a higher version (R5.42, R5.43, R5.49).
 
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -168,6 +168,57 @@ test('no round begins while a majority is still in its trial', () => {
   ensemble.pass(600_000)
   assert.equal(trials(ensemble), [1, 1, 1])
   assert.is(count(ensemble.takeTranscript(), '1: prepare'), 1)
+})
+
+function submit(ensemble: Ensemble, word: string): void {
+  ensemble.submit(2, word)
+  ensemble.pass(60_000)
+}
+
+test('a held group commits without further rounds, accepts an old build, and switches at the release', () => {
+  const ensemble = almostUpgraded()
+  submit(ensemble, 'hold')
+  upgradeLast(ensemble)
+  submit(ensemble, 'new')
+  assert.is(installs(ensemble).length, 1)
+  ensemble.start(3, runs(1, 1), ensemble.crash(3))
+  ensemble.view(all)
+  submit(ensemble, 'old')
+  assert.equal(
+    [versions(ensemble), trials(ensemble), ensemble.words(3)],
+    [[1, 1, 1], [0, 0, 0], 'hold new old'],
+  )
+  upgradeLast(ensemble)
+  ensemble.pass(60_000)
+  submit(ensemble, 'release')
+  assert.equal([versions(ensemble), installs(ensemble).length], [[2, 2, 2], 3])
+})
+
+testRule(
+  test,
+  'a hold counts although no member had applied it in the round',
+  'held-state-tried',
+  (protocol) => {
+    const ensemble = almostUpgraded(protocol)
+    ensemble.submit(2, 'hold')
+    ensemble.deliverUntil(({ type }) => type === 'ack')
+    upgradeLast(ensemble)
+    submit(ensemble, 'word')
+    assert.equal([versions(ensemble), ensemble.words(3)], [[1, 1, 1], 'hold word'])
+  },
+)
+
+test("a hold also keeps the protocol's version", () => {
+  const ensemble = Ensemble.running({ voters: all }, ...all)
+  const protocols = () => ofEach(ensemble, ({ machine }) => machine.versions.protocol)
+  submit(ensemble, 'hold')
+  for (const id of all)
+    ensemble.start(id, { protocolVersions: { lowest: 1, highest: 2 } }, ensemble.crash(id))
+  ensemble.view(all)
+  submit(ensemble, 'word')
+  assert.equal(protocols(), [1, 1, 1])
+  submit(ensemble, 'release')
+  assert.equal(protocols(), [2, 2, 2])
 })
 
 const refund = "command 'refund'"

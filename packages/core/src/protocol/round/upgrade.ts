@@ -1,4 +1,4 @@
-// Raises the version of the machine (docs/protocol.md, "Upgrading the machine"). An upgrade is up to three ordinary
+// Raises the group's versions (docs/protocol.md, "Upgrading the machine"). An upgrade is up to three ordinary
 // rounds: the voters catch up, then they try the migration while the log does not grow, and then the group switches.
 
 import { type Position, samePosition } from '../../model/entry.ts'
@@ -26,10 +26,11 @@ export function nextVersions(
 ): Pick<Install, 'versions' | 'upgrade'> {
   const voting = votingIn(voters, responses)
   const everyVoter = voting.length === allVoters(voters).length
-  const agreed = agreedAt(base, responses)
-  const protocol = everyVoter ? commonVersion(responses, 'protocolVersions') : agreed.protocol
-  const versions = { ...agreed, protocol }
-  const target = targetOf(state, responses, versions)
+  const versions = agreedAt(base, responses)
+  const protocol = everyVoter ? commonVersion(responses, 'protocolVersions') : versions.protocol
+  const withProtocol = { ...versions, protocol }
+  const target =
+    targetOf(state, responses, withProtocol) ?? (protocol > versions.protocol ? withProtocol : null)
   if (target === null) return { versions, upgrade: null }
   // A forced or joint epoch leaves the trial and the switch to a later round.
   const isOrdinary = state.round?.force === null && voters.next === undefined
@@ -47,10 +48,11 @@ export function nextVersions(
     return { versions: target, upgrade: null }
   if (!everyVoter) return { versions, upgrade: null }
   const haveBase = voting.every(({ promise }) => shownChain(promise, base.index) === base.chain)
-  return { versions, upgrade: { version: target.machine, isTrial: isOrdinary && haveBase } }
+  const isTrial = isOrdinary && haveBase && !state.isUpgradeHeld // R5.49
+  return { versions, upgrade: { version: target.machine, isTrial } }
 }
 
-/** Returns higher versions that all participants can run, and for which no trial has failed; otherwise `null`. */
+/** Returns a higher version of the machine that all participants can run, and for which no trial has failed; otherwise `null`. */
 function targetOf(
   state: State,
   responses: readonly PrepareResponse[],
@@ -79,18 +81,21 @@ export function isUpgradeImminent({ installed, self }: State): boolean {
 }
 
 /** Whether the coordinator must start the next round of an upgrade, because every voter has caught up, or has tried. */
-export function isUpgradeRoundDue({ active, installed, round }: State): boolean {
+export function isUpgradeRoundDue(state: State): boolean {
+  const { active, installed, round } = state
   if (!active || installed?.install.upgrade == null || round?.install == null) return false
-  return hasEveryVoter(installed, isTrialEpoch(installed) ? installed.tried : installed.upToDate)
+  // A replica that lags may not know of a hold, and would start one trial epoch after the other (R5.49).
+  if (state.applied < installed.install.base) return false
+  return isTrialEpoch(installed) ? hasEveryVoter(installed, installed.tried) : mayContinueUpgrade(state)
 }
 
 /**
  * Whether the next round of an upgrade can succeed, so that the takeover timers run. After a trial, a majority
  * suffices: a voter that hangs must not keep the log from growing.
  */
-export function mayContinueUpgrade({ installed }: State): boolean {
+export function mayContinueUpgrade({ installed, isUpgradeHeld }: State): boolean {
   if (installed?.install.upgrade == null) return false
-  if (!isTrialEpoch(installed)) return hasEveryVoter(installed, installed.upToDate)
+  if (!isTrialEpoch(installed)) return !isUpgradeHeld && hasEveryVoter(installed, installed.upToDate)
   return reachedByEnough(installed.install, (nodeid) => Number(installed.tried.has(nodeid))) > 0
 }
 

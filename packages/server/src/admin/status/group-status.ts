@@ -10,6 +10,7 @@ import { cliName } from '../../service/cli-name.ts'
 import type { Feed } from '../../service/operation.ts'
 import type { NewEvent } from '../../service/reports.ts'
 import { findDrain } from '../members/drains.ts'
+import { showUpgrade } from '../members/upgrades.ts'
 import { Load } from './load.ts'
 import { Problems } from './problems.ts'
 import { intervalMs, Reports } from './reports.ts'
@@ -143,6 +144,7 @@ export class GroupStatus {
         nodeids: [...voters.nodeids],
         next: voters.next ? [...voters.next] : null,
       },
+      upgrade: showUpgrade(this.#replica),
       leader: leader?.nodeid ?? null,
       leaseMs,
       ring: view && { id: describeRing(view.ring), nodeids: [...view.nodeids] },

@@ -112,6 +112,15 @@ const nodeReport = z
   })
   .meta({ title: 'NodeReport', description: 'A node as another one sees it' })
 
+export const upgrade = z
+  .object({
+    machineVersion: count.describe(
+      'Version of the machine that the group runs; 0 if the node does not know it yet',
+    ),
+    isHeld: z.boolean().describe('Whether an operator keeps the group at this version'),
+  })
+  .meta({ title: 'UpgradeState', description: 'The version of the group, and whether it may rise' })
+
 export const status = z
   .object({
     node: z.int().describe('Id of the node that responds'),
@@ -132,6 +141,7 @@ export const status = z
       policy: z.enum(['majority', 'votequorum']),
       next: nodeids.nullable().describe('The new voters while the voters change; otherwise `null`'),
     }),
+    upgrade,
     leader: z.int().nullable().describe('Id of the node that leads; `null` if there is none'),
     leaseMs: count.describe("Default TTL of a lease, such as a lock session. It follows Corosync's timeouts"),
     ring: z

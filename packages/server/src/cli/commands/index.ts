@@ -13,6 +13,7 @@ import { statusCommand } from './status.ts'
 import { backupCommand, storageCommands } from './storage/commands.ts'
 import { tlsCommands } from './tls.ts'
 import { tokenCommands } from './tokens.ts'
+import { upgradeCommands } from './upgrade.ts'
 
 export { addConventions, findCommand } from '../command-line/conventions.ts'
 export { duration, durationUpTo } from '../command-line/duration.ts'
@@ -54,6 +55,7 @@ export function operatorCommands(cli: Command, shell: Shell): void {
   eventsCommand(cli, shell)
   membersCommands(cli, shell)
   nodeCommands(cli, shell)
+  upgradeCommands(cli, shell)
   configCommands(cli, shell)
   tokenCommands(cli, shell)
   tlsCommands(cli, shell)

@@ -4,12 +4,13 @@ import type { NodeReport, Status } from '@quorate/client'
 import { askMajority, connectAdmin, type Nodes } from '@quorate/client/base'
 import { CliError, type Command, plain, table } from '../command-line/index.ts'
 import type { Shell } from './shell.ts'
+import { describeUpgrade, formatVersion, isRollingOut } from './upgrade.ts'
 
 export function statusCommand(cli: Command, shell: Shell): void {
   showStatus(
     cli.command('status').description('show whether the group works, its load, and what needs attention'),
     shell,
-    loadText,
+    (status) => loadText(status, shell),
   )
 }
 
@@ -37,10 +38,13 @@ async function askAll(nodes: Nodes, { problem }: Shell): Promise<Status> {
   return status
 }
 
-function loadText(status: Status): string {
+function loadText(status: Status, shell: Shell): string {
   const head = ['NODE', 'STATE', 'APPLIED', 'COMMITS/S', 'P99', 'MEMORY', 'STARTED']
   const rows = status.nodes.map((node) => [`${node.node}`, stateText(node, status), ...valuesOf(node)])
-  return table([head, ...rows])
+  if (!isRollingOut(status)) return table([head, ...rows])
+  const versions = ['VERSION', ...status.nodes.map(formatVersion)]
+  const withVersions = [head, ...rows].map((row, place) => [...row, versions[place] as string])
+  return `${table(withVersions)}\n\n${describeUpgrade(status, shell)}`
 }
 
 function valuesOf(node: NodeReport): string[] {

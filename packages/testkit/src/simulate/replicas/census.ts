@@ -340,6 +340,7 @@ export const replicaEventKinds = [
   'epoch left until the disk has caught up',
   'build replaced',
   'build downgraded',
+  'upgrade held although every node has the newest build',
   'build too old for its storage',
   'trial of a migration failed',
   'version raised by an entry',

@@ -8,7 +8,7 @@ import {
   type Incarnation,
   type Index,
   type Machine,
-  ReplicatedState,
+  type ReplicatedState,
 } from '@quorate/core/simulation'
 import { type Plan, type Shrunk, shrink } from '../run.ts'
 import { mixSeeds, Random } from '../world/random.ts'
@@ -19,6 +19,7 @@ import { type Played, play, type SeedOptions } from './play.ts'
 import type { Outcome, Replica } from './replica.ts'
 import { drawSetting, type SettingChoice } from './setting.ts'
 import { TimePhase } from './time-phase.ts'
+import { HoldCheckingState, HoldingOperator } from './upgrade-hold.ts'
 import { Violation } from './violation.ts'
 
 export interface ProtocolRunOptions extends SeedOptions, SettingChoice {}
@@ -47,6 +48,7 @@ const readOneIn = 3
 const withdrawOneIn = 24
 const timerOneIn = 6
 const timePhaseOneIn = 2
+const holdOneIn = 2
 
 /** Clients of `testMachine`. The machine returns the index of each command, to check the invariants I5 and I6. */
 export class TestWorkload implements Workload {
@@ -56,11 +58,15 @@ export class TestWorkload implements Workload {
   readonly #group: Group
   readonly #places = new Map<Incarnation, number>()
   readonly #timePhase: TimePhase | null
+  readonly #operator: HoldingOperator | null
 
   constructor(group: Group, seed: number) {
     this.#group = group
     const hasTimePhase = seed % timePhaseOneIn === 0
     this.#timePhase = hasTimePhase ? new TimePhase(group, new Random(mixSeeds(seed, 0x71e3))) : null
+    const random = new Random(mixSeeds(seed, 0x401d))
+    this.#operator =
+      group.setting.upgrade && random.oneIn(holdOneIn) ? new HoldingOperator(group, random) : null
   }
 
   afterRecovery(): boolean {
@@ -68,16 +74,18 @@ export class TestWorkload implements Workload {
   }
 
   makeState(machine: Machine): ReplicatedState {
-    return new ReplicatedState(machine, { guard: this.guard })
+    return new HoldCheckingState(machine, { guard: this.guard })
   }
 
   act(replica: Replica, random: Random): void {
     if (!replica.isStarted) return
+    this.#operator?.act(replica)
     for (let count = random.below(atOnceMax); count >= 0; count--) this.#actOnce(replica, random)
   }
 
   /** After a failed trial, changes the state, and causes a new view in which the group tries again (R5.43). */
   actAtRest(): boolean {
+    if (this.#operator?.actAtRest()) return true
     const { replicas, world } = this.#group
     const failed = [...replicas.values()].find(({ state }) => state.active && state.trial?.hasFailed)
     if (failed === undefined) return false

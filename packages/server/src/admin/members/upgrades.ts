@@ -1,0 +1,35 @@
+// The operations that hold and release the switch of an upgrade (R5.49).
+
+import type { UpgradeState } from '@quorate/client'
+import type { Replica } from '@quorate/core'
+import { z } from 'zod'
+import { define, operatorCommand } from '../define.ts'
+import { upgrade } from '../status/schemas.ts'
+
+export const showUpgrade = ({ status }: Pick<Replica, 'status'>): UpgradeState => ({
+  machineVersion: status.versions.machine,
+  isHeld: status.isUpgradeHeld,
+})
+
+const defineCommand = (method: 'holdUpgrades' | 'releaseUpgrades', summary: string) =>
+  define.command({
+    ...operatorCommand,
+    summary,
+    input: z.void(),
+    result: upgrade,
+    async run(_, { node }) {
+      await node.replica[method]({ deadlineMs: node.limits.deadlineMs })
+      return showUpgrade(node.replica)
+    },
+  })
+
+export const upgradeCommands = {
+  holdUpgrades: defineCommand(
+    'holdUpgrades',
+    'Keeps the group at its version, even if all voters have a newer build',
+  ),
+  releaseUpgrades: defineCommand(
+    'releaseUpgrades',
+    'Lets the group switch once all voters have a newer build',
+  ),
+}
