@@ -3,12 +3,14 @@
 // files that `test/compile.mjs` has compiled.
 
 import { spawn, spawnSync } from 'node:child_process'
+import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { bootstrap, root } from './bootstrap.mjs'
 
 const programs = {
   start: 'services/quorate/start/main.ts',
   create: 'scripts/create.ts',
+  example: `examples/${process.argv[3]}/main.ts`,
   test: 'scripts/test.ts',
   check: 'scripts/check.ts',
   coverage: 'scripts/coverage.ts',
@@ -22,12 +24,10 @@ const programs = {
   recording: 'scripts/recording.ts',
   'package:deb': 'scripts/package-deb.ts',
 }
+const buildPage = ['vite', 'build', 'packages/page', '--logLevel', 'warn']
 const tools = {
   fix: [['biome', 'check', '--write']],
-  build: [
-    ['tsc', '-b', 'tsconfig.build.json'],
-    ['vite', 'build', 'packages/page', '--logLevel', 'warn'],
-  ],
+  build: [['tsc', '-b', 'tsconfig.build.json'], buildPage],
 }
 
 const [name, ...rest] = process.argv.slice(2)
@@ -35,6 +35,15 @@ const names = Object.keys({ ...programs, ...tools })
 if (!names.includes(name)) {
   console.error(`Unknown program ${name ?? '(none)'}. Choose one of: ${names.join(', ')}`)
   process.exit(2)
+}
+
+if (name === 'example') {
+  const examples = readdirSync(join(root, 'examples')).filter((each) => !each.includes('.'))
+  const chosen = rest.shift()
+  if (!examples.includes(chosen)) {
+    console.error(`Usage: npm run example -- NAME [--dev]\nThe names are: ${examples.join(', ')}`)
+    process.exit(chosen === '--help' ? 0 : 2)
+  }
 }
 
 const options = { cwd: root, stdio: 'inherit' }
@@ -58,6 +67,8 @@ async function prepare() {
     console.error('Building the program and its web page ...')
     runTools(tools.build)
   }
+  // The playground needs the built page.
+  if (name === 'example' && rest.includes('--dev')) runTools([buildPage])
   if (!['test', 'check', 'coverage'].includes(name)) return fromSources
   const { compileWorkspace } = await import('./test/compile.mjs')
   await compileWorkspace()

@@ -1,4 +1,4 @@
-// node --import tsx --conditions=@quorate/source examples/combined/main.ts --dev
+// npm run example -- combined --dev
 
 import { serve } from '@quorate/server'
 import { service } from './service.ts'

@@ -1,4 +1,4 @@
-// node --import tsx --conditions=@quorate/source examples/live-limits/main.ts --dev
+// npm run example -- live-limits --dev
 
 import { serve } from '@quorate/server'
 import { service } from './service.ts'

@@ -1,4 +1,4 @@
-// SEATS_SECRET=… node --import tsx --conditions=@quorate/source examples/seats/main.ts --dev
+// SEATS_SECRET=… npm run example -- seats --dev
 
 import { serve } from '@quorate/server'
 import { seatService } from './service.ts'

@@ -1,0 +1,213 @@
+// The three main examples as users run them: in memory, and unchanged on real daemons.
+
+import { type ChildProcess, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { readdirSync, readFileSync } from 'node:fs'
+import { CorosyncCluster } from '@quorate/testkit'
+import { test } from 'uvu'
+import { equal, is, match, ok } from 'uvu/assert'
+import { temporaryFolder } from '../scripts/temporary-folder.ts'
+import { run } from '../scripts/tools.ts'
+import { clusterTest } from '../test/support/cluster-test.ts'
+import { waitUntil } from '../test/support/wait-until.ts'
+
+const onDaemons = clusterTest('the examples on real daemons')
+const ids = [1, 2, 3]
+const program = (name: string) => [...process.execArgv, `examples/${name}/main.ts`]
+
+function follow(child: ChildProcess) {
+  const terminal = {
+    child,
+    output: '',
+    exit: once(child, 'close'),
+    /** Waits until the output matches. Returns the first group. */
+    async expect(pattern: RegExp): Promise<string> {
+      await waitUntil(() => pattern.test(terminal.output) || child.exitCode !== null)
+      match(terminal.output, pattern, terminal.output)
+      return pattern.exec(terminal.output)?.[1] ?? ''
+    },
+    async [Symbol.asyncDispose]() {
+      child.kill()
+      await terminal.exit
+    },
+  }
+  for (const stream of [child.stdout, child.stderr]) stream?.on('data', (text) => (terminal.output += text))
+  return terminal
+}
+
+/** Sends a request to a node. Returns the body of the response. */
+type Curl = (id: number, path: string, ...options: string[]) => Promise<string>
+
+async function startInMemory(name: string) {
+  const terminal = follow(spawn('npm', ['run', 'example', '--', name, '--dev', '--port', '0']))
+  await terminal.expect(/Ctrl-C/)
+  const url = (id: number) => terminal.expect(new RegExp(`^.*Node ${id} listens on (\\S+)`, 's'))
+  const curl: Curl = async (id, path, ...options) => run('curl', ['-sS', (await url(id)) + path, ...options])
+  async function stop(): Promise<void> {
+    terminal.child.kill()
+    equal(await terminal.exit, [0, null])
+  }
+  return { terminal, url, curl, [Symbol.asyncDispose]: stop }
+}
+
+async function startOnDaemons(cluster: CorosyncCluster, name: string, ...options: string[]) {
+  const terminals = new Map<number, ReturnType<typeof follow>>()
+  const terminal = (id: number) => terminals.get(id) as ReturnType<typeof follow>
+  async function startEmpty(id: number): Promise<void> {
+    const args = [...program(name), '--storage', temporaryFolder(name), ...options]
+    terminals.set(id, follow(cluster.node(id).spawn(process.execPath, args)))
+    await terminal(id).expect(/listens on/)
+  }
+  async function kill(id: number): Promise<void> {
+    terminal(id).child.kill('SIGKILL')
+    await terminal(id).exit
+  }
+  // A node responds with 503 until it has a majority.
+  const curl: Curl = async (id, path, ...options) => {
+    const file = `${temporaryFolder('curl')}/body`
+    const args = ['-sS', '--retry', '6', '-o', file, `http://127.0.0.1:8080${path}`, ...options]
+    await cluster.node(id).exec('curl', args)
+    return readFileSync(file, 'utf8')
+  }
+  await Promise.all(ids.map(startEmpty))
+  return { terminal, startEmpty, kill, curl }
+}
+
+/** Returns a function that calls an operation, and returns its result or the code of its error. */
+const callWith = (curl: Curl) => async (id: number, path: string, input?: unknown) => {
+  const body =
+    input === undefined ? [] : ['--json', JSON.stringify(input), '-H', `idempotency-key: ${Math.random()}`]
+  const { result, error } = JSON.parse(await curl(id, path, ...body))
+  return error?.code ?? result
+}
+
+async function useLocks(curl: Curl, loseFirstNode?: () => Promise<void>): Promise<void> {
+  const call = callWith(curl)
+  const [name, ttlMs] = ['backup', 3_600_000]
+  const token = await call(1, '/commands/acquire', { name, holder: 'ann', ttlMs })
+  await loseFirstNode?.()
+  is(await call(2, '/commands/acquire', { name, holder: 'bob' }), 'taken')
+  const waiting = call(2, '/commands/acquire?holdMs=50000', { name, holder: 'bob', ttlMs })
+  await call(3, '/commands/renew', { name, token, ttlMs: 1_000 })
+  ok((await waiting) > token)
+  for (const verb of ['renew', 'release']) is(await call(3, `/commands/${verb}`, { name, token }), 'lost')
+  is(await call(3, '/queries/holder', name), 'bob')
+  await call(3, '/commands/release', { name, token: await waiting })
+  is(await call(2, '/queries/holder', name), null)
+}
+
+test('lock-service: an expired lock passes to a waiting caller, and the CLI calls and watches', async () => {
+  await using nodes = await startInMemory('lock-service')
+  await useLocks(nodes.curl)
+  const url = await nodes.url(1)
+  const cli = (...args: string[]) =>
+    follow(spawn(process.execPath, [...program('lock-service'), ...args, '--url', url]))
+  const acquire = (name: string) =>
+    cli('call', 'acquire', JSON.stringify({ name, holder: 'ann', ttlMs: 600_000 }))
+  await using watch = cli('watch', 'locks')
+  equal(await acquire('a').exit, [0, null])
+  const second = acquire('a')
+  equal([await second.exit, second.output], [[3, null], "taken: ann holds 'a'\n"])
+  await watch.expect(/^{"key":"a","after":{"holder":"ann"/)
+  // As with `| head -1`, the watch stops when it finds that nobody reads its next line.
+  watch.child.stdout?.destroy()
+  await acquire('b').exit
+  equal(await watch.exit, [141, null])
+})
+
+onDaemons('lock-service: a lock survives the node that granted it', async () => {
+  await using cluster = await CorosyncCluster.start({ nodes: 3 })
+  const { curl, kill } = await startOnDaemons(cluster, 'lock-service', '--insecure')
+  await useLocks(curl, () => kill(1))
+})
+
+/** Node 3 has fetched the greeting, and only node 1 has the lower limit. */
+async function useStore(curl: Curl): Promise<void> {
+  is(await curl(3, '/greeting'), 'hello')
+  const long = 'x'.repeat(17)
+  is(await curl(1, '/a', '-XPUT', '-d', long), 'The limit is 16 bytes')
+  await curl(2, '/a', '-XPUT', '-d', long)
+  is(await curl(1, '/a'), long)
+  await curl(3, '/a', '-XDELETE')
+  is(await curl(1, '/a'), '')
+}
+
+test('config-store: it plays a state transfer and a CMAP change', async () => {
+  await using nodes = await startInMemory('config-store')
+  await nodes.terminal.expect(/Node 3 has fetched \d+ bytes.*Node 1 now accepts values of up to 16/s)
+  await useStore(nodes.curl)
+})
+
+onDaemons('config-store: an empty node fetches the state, and corosync-cmapctl changes a limit', async () => {
+  await using cluster = await CorosyncCluster.start({ nodes: 3 })
+  const { curl, kill, startEmpty, terminal } = await startOnDaemons(cluster, 'config-store')
+  await curl(3, '/greeting', '-XPUT', '-d', 'hello')
+  for (const id of ids) is(await curl(id, '/greeting'), 'hello')
+  await kill(3)
+  await startEmpty(3)
+  await terminal(3).expect(/has fetched \d+ bytes of state from node [12]/)
+  await cluster.node(1).exec('corosync-cmapctl', ['-s', 'config-store.valueBytesMax', 'u32', '16'])
+  await terminal(1).expect(/up to 16 bytes/)
+  await useStore(curl)
+  terminal(1).child.kill()
+  equal(await terminal(1).exit, [0, null])
+})
+
+/** Returns the arguments of a webhook that prints its requests. `first` is the code that handles the first one. */
+const webhook = (first: string) => [
+  '--eval',
+  `let count = 0
+  const server = http.createServer(({ headers }, response) => {
+    console.log('run', headers['idempotency-key'], headers['fencing-token'])
+    if (count++ > 0) response.end(); else { ${first} }
+  }).listen(0, process.argv[1], () => console.log('at http://' + process.argv[1] + ':' + server.address().port))`,
+]
+
+/** @param disturb runs during the first attempt, and returns a node that still works */
+async function useScheduler(curl: Curl, child: ChildProcess, disturb: () => Promise<number>): Promise<void> {
+  await using hook = follow(child)
+  const call = callWith(curl)
+  await call(1, '/commands/add', { name: 'ping', cron: '* * * * * *', url: await hook.expect(/at (\S+)\n/) })
+  const [dueAt, token] = (await hook.expect(/run ping-(\d+ \d+)\n/)).split(' ').map(Number)
+  const id = await disturb()
+  ok(Number(await hook.expect(new RegExp(`run .*\nrun ping-${dueAt} (\\d+)\nrun`))) > Number(token))
+  const [first] = await call(id, '/queries/history')
+  equal([first.dueAt, first.outcome.status], [dueAt, 'done'])
+  await call(id, '/commands/remove', 'ping')
+  is(await call(id, '/commands/remove', 'ping'), 'not-found')
+}
+
+test('job-scheduler: a failed run is repeated', async () => {
+  await using nodes = await startInMemory('job-scheduler')
+  const hook = spawn(process.execPath, [...webhook('response.writeHead(500).end()'), '127.0.0.1'])
+  await useScheduler(nodes.curl, hook, async () => 2)
+})
+
+onDaemons('job-scheduler: another node repeats the run of a killed one', async () => {
+  await using cluster = await CorosyncCluster.start({ nodes: 3 })
+  const { curl, kill, terminal } = await startOnDaemons(cluster, 'job-scheduler', '--insecure')
+  const hook = cluster.node(1).spawn(process.execPath, [...webhook(''), cluster.node(1).address])
+  await useScheduler(curl, hook, async () => {
+    const findBusy = () => ids.find((id) => terminal(id).output.includes('Running')) ?? 0
+    await waitUntil(() => findBusy() > 0)
+    const busy = findBusy()
+    await kill(busy)
+    return (busy % 3) + 1
+  })
+})
+
+test('the index lists all examples, and the three have at most 150 lines', () => {
+  const read = (path: string) => readFileSync(`examples/${path}`, 'utf8')
+  const listed = read('README.md').match(/(?<=^\| \[)[\w-]+/gm) ?? []
+  equal(
+    listed.toSorted(),
+    readdirSync('examples').filter((name) => !name.includes('.')),
+  )
+  for (const name of listed.slice(0, 3)) {
+    const files = readdirSync(`examples/${name}`).map((file) => read(`${name}/${file}`))
+    ok(files.join('').split('\n').length <= 150, name)
+  }
+})
+
+test.run()
+onDaemons.run()
