@@ -71,6 +71,10 @@ export interface AdminOperations {
     drain(input: { readonly node: number }): DrainResponse
     /** Resumes a node, so that it takes work again. */
     resume(input: { readonly node: number }): DrainResponse
+    /** Keeps the group at its version, even if all voters have a newer build. */
+    holdUpgrades(input?: undefined): UpgradeState
+    /** Lets the group switch once all voters have a newer build. */
+    releaseUpgrades(input?: undefined): UpgradeState
     /** Changes a setting of the group, or of this node until its Corosync restarts. */
     setSetting(input: {
       readonly name: string
@@ -1503,6 +1507,7 @@ export interface Status {
     /** The new voters while the voters change; otherwise `null`. */
     readonly next: readonly number[] | null
   }
+  readonly upgrade: UpgradeState
   /** Id of the node that leads; `null` if there is none. */
   readonly leader: number | null
   /** Default TTL of a lease, such as a lock session. It follows Corosync's timeouts. */
@@ -1546,6 +1551,14 @@ export interface TimerInfo {
   readonly dueMs: number | null
   /** Expression by which it repeats; `null` if it fires once. */
   readonly cron: string | null
+}
+
+/** The version of the group, and whether it may rise. */
+export interface UpgradeState {
+  /** Version of the machine that the group runs; 0 if the node does not know it yet. */
+  readonly machineVersion: number
+  /** Whether an operator keeps the group at this version. */
+  readonly isHeld: boolean
 }
 
 /** A change of the voters. All lists are ascending node ids. */
