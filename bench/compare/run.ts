@@ -6,6 +6,7 @@ export interface Effort {
   readonly trials: number
   /** Number of trials that need new servers. */
   readonly slowTrials: number
+  /** Length of one round of the warm-up. */
   readonly warmUpMs: number
   readonly measureMs: number
   /** Keys that are put before the memory is measured. A range needs the first 1,000. */

@@ -101,7 +101,7 @@ async function compare(run: Run, subjects: Subjects, name: string, workload: Wor
   const { effort, results, progress } = run
   progress(`${name} ...`)
   const order = workload.systems.filter((system) => system in subjects)
-  for (const system of order) await drive(subjects[system] as Subject, workload, effort.warmUpMs)
+  for (const system of order) await warmUp(run, subjects[system] as Subject, workload)
   for (let trial = 1; trial <= effort.trials; trial++)
     // The order alternates, because a system may still be busy with its garbage when the next one starts.
     for (const system of order.reverse()) {
@@ -115,6 +115,21 @@ async function compare(run: Run, subjects: Subjects, name: string, workload: Wor
       if (cpu) results.add(system, cpu, (1000 * (subject.installation.cpuMs - beforeMs)) / count)
       if (backgroundPuts && puts) results.add(system, backgroundPuts, puts.perSecond)
     }
+}
+
+/** A system is warm once this many rounds in a row have not beaten its best rate by `gain`. */
+const steady = { rounds: 2, gain: 1.05, roundsMax: 12 }
+
+async function warmUp({ effort, progress }: Run, subject: Subject, workload: Workload): Promise<void> {
+  let best = 0
+  let flatRounds = 0
+  for (let round = 0; round < steady.roundsMax; round++) {
+    const [{ perSecond }] = await drive(subject, workload, effort.warmUpMs)
+    flatRounds = perSecond > steady.gain * best ? 0 : flatRounds + 1
+    if (flatRounds === steady.rounds) return
+    best = Math.max(best, perSecond)
+  }
+  progress(`A rate still rises after ${steady.roundsMax} rounds of warm-up`)
 }
 
 const drive = ({ client, writer }: Subject, { command, callers, backgroundPuts }: Workload, ms: number) =>
