@@ -126,6 +126,26 @@ export const faultsInMachine = {
     file: 'machine/idempotency.ts',
     text: ' - this.#bytesByPool[pool]',
   },
+  'lower-sequence-runs': {
+    rule: 'R10.12',
+    fault: 'A late copy runs again once a later command has replaced its outcome.',
+    file: 'machine/idempotency.ts',
+    text: "if (sequence < (first?.sequence ?? remembered?.[3] ?? 0)) return reject('$superseded')",
+  },
+  'record-expires-with-last-command': {
+    rule: 'R10.12',
+    fault:
+      "A client's record expires before the deadline of an earlier command, whose late copy then runs again.",
+    file: 'machine/idempotency.ts',
+    text: 'Math.max(expiresAtMs, earlier?.[0] ?? expiresAtMs)',
+    becomes: 'expiresAtMs',
+  },
+  'copy-runs-after-deadline': {
+    rule: 'R10.12',
+    fault: "A late copy runs again once its client's record has expired.",
+    file: 'machine/idempotency.ts',
+    text: "if (lateMs > 0) return reject(lateMs > graceMs ? '$forgotten' : '$late')",
+  },
   'state-grows-without-limit': {
     rule: 'R10.11',
     fault: 'Commands add to the state until all replicas run out of memory.',

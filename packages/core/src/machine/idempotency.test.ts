@@ -7,6 +7,7 @@ import { HistoryLog } from './history.ts'
 import { rejectionError } from './idempotency.ts'
 import { commands, incarnation, process, type Submitted, tick, view } from './machine.test-support.ts'
 import { ReplicatedState } from './replicated-state.ts'
+import { testRule } from './test-rule.test-support.ts'
 
 const till = defineMachine({
   name: 'till',
@@ -31,22 +32,28 @@ interface Key {
   readonly client?: string
   readonly notAfterMs?: number | null
   readonly retryOn?: string | null
+  readonly sequence?: number
 }
 
 const keyed = (
   key: string,
   name: string,
   input = 0,
-  { client = 'ann', notAfterMs = null, retryOn = null }: Key = {},
-) => ['$once', [client, key, notAfterMs, input + name.length * 1000, name, input, retryOn]] as Submitted
+  { client = 'ann', notAfterMs = null, retryOn = null, sequence = 0 }: Key = {},
+) =>
+  [
+    '$once',
+    [client, key, notAfterMs, input + name.length * 1000, name, input, retryOn, sequence],
+  ] as Submitted
 
 /** A state with the sessions of two processes. */
 class Group {
   readonly history = new HistoryLog({ entriesMax: 100, bytesMax: 1e6 }, false)
-  replicated = new ReplicatedState(till, { history: this.history })
+  replicated: ReplicatedState<{ readonly sum: number }>
   readonly #next = new Map<number, number>()
 
-  constructor() {
+  constructor(State = ReplicatedState) {
+    this.replicated = new State(till, { history: this.history })
     this.replicated.apply(1, view({ participants: [process(1), process(2)] }), incarnation(1))
   }
 
@@ -159,6 +166,7 @@ test('the deepest result that a command can have is remembered', () => {
 test('a forged key stops no replica', () => {
   const group = new Group()
   const good = ['ann', 'k', null, 1, 'add', 1]
+  assert.equal(group.send([['$once', [...good, null, Number.NaN]]]), ['failed'])
   const forged = [0, 1, 2, 3, 4].flatMap((at) =>
     [{}, undefined, Number.NaN].map((bad) => good.with(at, bad as never)),
   )
@@ -188,5 +196,53 @@ test('a rejection is forgotten only if each copy in its entry has named it in re
   for (const _ of [1, 2])
     assert.equal(group.send([...'abcd'].map((key) => take(key))), [4, rejected, rejected, rejected])
 })
+
+const numbered = (sequence: number, by = 1, options: Key = {}) =>
+  keyed('id', 'add', by, { sequence, notAfterMs: 5000, ...options })
+const expired = 'CommandExpired unknown'
+
+test('a client id keeps only its last outcome, and its expiry survives a snapshot', () => {
+  const group = new Group()
+  group.send([numbered(1, -1)])
+  for (let sequence = 2; sequence <= 100; sequence++) {
+    const command = numbered(sequence, 1, { notAfterMs: 5000 + sequence })
+    assert.equal(
+      [...group.send([command]), ...group.send([command], { origin: 2 })],
+      [sequence - 1, sequence - 1],
+    )
+  }
+  const { nextTimerMs, memory } = group.replicated
+  group.restore()
+  assert.equal([group.replicated.nextTimerMs, group.replicated.memory], [nextTimerMs, memory])
+  assert.equal(group.send([numbered(100), numbered(100, 2), numbered(1, 1, { client: 'bob' })]), [
+    99,
+    'KeyReused unapplied',
+    100,
+  ])
+})
+
+test('a forgotten rejection does not hide the command before it in its entry', () => {
+  const group = new Group()
+  group.send([numbered(1), numbered(2, -9, { retryOn: 'too-low' })])
+  assert.equal(group.send([numbered(1)]), [1])
+})
+
+testRule(test, 'a copy does not run after a later command of its id', 'lower-sequence-runs', (State) => {
+  const group = new Group(State)
+  assert.equal(group.send([numbered(1), numbered(2), numbered(1), numbered(2)]), [1, 2, expired, 2])
+  assert.equal(group.send([numbered(1)]), [expired])
+})
+
+for (const [fault, timeMs] of [
+  ['record-expires-with-last-command', 30_000],
+  ['copy-runs-after-deadline', 90_000],
+] as const)
+  testRule(test, `a copy does not run after ${timeMs} ms`, fault, (State) => {
+    const group = new Group(State)
+    const patient = numbered(1, 1, { notAfterMs: 50_000 })
+    group.send([patient, numbered(2)])
+    group.send([['add', 0]], { timeMs })
+    assert.equal(group.send([patient], { timeMs }), [expired])
+  })
 
 test.run()

@@ -1,6 +1,7 @@
 // Idempotency keys (R10.8). A session protects a command between its replica and the group. A key extends this to the
 // remote client, which may send the command again, through any replica. The group remembers each key with the outcome
-// of its command, and responds to every copy with this outcome.
+// of its command, and responds to every copy with this outcome. With sequence numbers, one key serves a series of
+// commands, and only the last outcome stays (R10.12).
 
 import { QuorateError, type Rejection } from '../errors.ts'
 import { type Caller, isUserName, readCaller } from './caller.ts'
@@ -18,6 +19,12 @@ export interface Idempotency {
   readonly client: string
   /** Names the command among those of its client, in at most 255 characters. A UUID will do. */
   readonly key: string
+  /**
+   * Number of the command among those with this key, from 1 on. The key is then a client id, as in section 6.3 of Ongaro's
+   * dissertation, with one open command at a time. A higher number replaces the remembered outcome, and a lower one
+   * fails with `CommandExpired`. It needs `notAfterMs`. Default: the key names only one command.
+   */
+  readonly sequence?: number | undefined
   /**
    * Cluster time after which the group rejects the command, at most a day ahead. All copies must name the same time.
    * The group keeps the key until shortly after it, so no copy can ever be applied as a new command.
@@ -46,6 +53,7 @@ export type KeyedInput = readonly [
   name: string,
   input: unknown,
   retryOn?: string | null,
+  sequence?: number,
 ]
 
 /** Maximum length of a key, and of the name of its client. */
@@ -81,7 +89,7 @@ const sweepDelayMs = 10_000
 const sweptPerEntry = 1_000
 
 /** `response` has one character for each byte. A Uint8Array would double the memory of a key. */
-type Remembered = readonly [expiresAtMs: number, digest: number, response: string]
+type Remembered = readonly [expiresAtMs: number, digest: number, response: string, sequence: number]
 
 /** The keys in a snapshot. */
 export type SavedKeys = readonly [keys: TableTree, messages: TableTree]
@@ -117,7 +125,7 @@ export class IdempotencyKeys {
     this.#tree = keys.indexedBy(byExpiry)
     this.#messages = messages.copy()
     for (const [id, each] of this.#tree.pairs()) this.#count(id, bytesOf(id, each as Remembered))
-    this.#firstExpiryMs = this.#first()?.[1][0] ?? Number.POSITIVE_INFINITY
+    this.#firstExpiryMs = this.#findFirstExpiry()
   }
 
   /** Cluster time at which an entry is needed to drop expired keys. */
@@ -149,17 +157,24 @@ export class IdempotencyKeys {
     return this.#bytesByClient.get(client) ?? 0
   }
 
-  add(id: string, { expiresAtMs, digest }: FirstCopy, response: CommandResponse, nowMs: number): void {
+  add({ id, expiresAtMs, digest, sequence }: FirstCopy, response: CommandResponse, nowMs: number): void {
+    const earlier = this.get(id)
     const remembered: Remembered = [
-      expiresAtMs,
+      // R10.12: an earlier command may have a later deadline.
+      Math.max(expiresAtMs, earlier?.[0] ?? expiresAtMs),
       digest,
       Buffer.from(encodeResponse(response)).toString('latin1'),
+      sequence,
     ]
     if (response instanceof RejectedResponse)
       this.#messages.set(encodeEntry(id, response.message.slice(0, messageLengthMax)), noUndo)
+    else this.#messages.delete(id, noUndo)
     this.#tree.set(encodeEntry(id, remembered), noUndo)
-    this.#count(id, bytesOf(id, remembered))
-    this.#firstExpiryMs = Math.min(this.#firstExpiryMs, remembered[0])
+    this.#count(id, bytesOf(id, remembered) - (earlier === undefined ? 0 : bytesOf(id, earlier)))
+    this.#firstExpiryMs =
+      earlier?.[0] === this.#firstExpiryMs
+        ? this.#findFirstExpiry()
+        : Math.min(this.#firstExpiryMs, remembered[0])
     this.sweep(nowMs, 1)
   }
 
@@ -170,7 +185,7 @@ export class IdempotencyKeys {
       this.#tree.delete(id, noUndo)
       this.#messages.delete(id, noUndo)
       this.#count(id, -bytesOf(id, remembered))
-      this.#firstExpiryMs = this.#first()?.[1][0] ?? Number.POSITIVE_INFINITY
+      this.#firstExpiryMs = this.#findFirstExpiry()
     }
   }
 
@@ -183,6 +198,10 @@ export class IdempotencyKeys {
   fingerprint(): unknown {
     const { size, hash } = this.#tree
     return [size, hash.low, hash.high]
+  }
+
+  #findFirstExpiry(): number {
+    return this.#first()?.[1][0] ?? Number.POSITIVE_INFINITY
   }
 
   #first(): [string, Remembered] | undefined {
@@ -198,8 +217,10 @@ export class IdempotencyKeys {
   }
 }
 
-/** The first command of an entry with a key that the group does not know. */
+/** The first command of an entry with a key, or a sequence number, that the group does not know. */
 interface FirstCopy {
+  readonly id: string
+  readonly sequence: number
   readonly place: number
   readonly digest: number
   readonly expiresAtMs: number
@@ -229,7 +250,9 @@ export class KeyedCommands implements CommandSource {
   readonly #stateBytesMax: number
   /** By place. A command can be read several times, and must get the same verdict each time. */
   readonly #verdicts = new Map<number, Verdict>()
-  readonly #firstCopies = new Map<string, FirstCopy>()
+  readonly #firstCopies: FirstCopy[] = []
+  /** The first copy with the highest sequence number, by key. */
+  readonly #latest = new Map<string, FirstCopy>()
 
   constructor(
     commands: CommandSource,
@@ -267,10 +290,10 @@ export class KeyedCommands implements CommandSource {
   /** Remembers the new keys with the machine's `responses`. Returns the responses to all commands. */
   finish(responses: readonly CommandResponse[]): readonly CommandResponse[] {
     if (this.#verdicts.size === 0) return responses
-    for (const [id, first] of this.#firstCopies) {
+    for (const first of this.#firstCopies) {
       const response = responses[first.place]
       const isRetried = response instanceof RejectedResponse && response.code === first.retryOn
-      if (!isRetried) this.#keys.add(id, first, response, this.#nowMs)
+      if (!isRetried) this.#keys.add(first, response, this.#nowMs)
     }
     return responses.map((response, place) => {
       const verdict = this.#verdicts.get(place) ?? 'runs'
@@ -281,14 +304,10 @@ export class KeyedCommands implements CommandSource {
 
   #judge(place: number, input: unknown): Verdict {
     if (!isKeyedInput(input)) return { response: failedResponse }
-    const [client, key, notAfterMs, digest, , , retryOn = null] = input
+    const [client, key, notAfterMs, digest, , , retryOn = null, sequence = 0] = input
     const id = idOf(client, key)
-    const remembered = this.#keys.get(id)
-    if (remembered !== undefined)
-      return remembered[1] === digest ? { response: this.#keys.respond(id, remembered) } : reject('$reused')
-    const first = this.#firstCopies.get(id)
-    if (first?.digest === digest && first.retryOn !== retryOn) first.retryOn = null
-    if (first !== undefined) return first.digest === digest ? { copyOf: first.place } : reject('$reused')
+    const verdict = this.#judgeCopy(id, input)
+    if (verdict !== null) return verdict
     const lateMs = this.#nowMs - (notAfterMs ?? this.#nowMs)
     if (lateMs > 0) return reject(lateMs > graceMs ? '$forgotten' : '$late')
     if (-lateMs > aheadMsMax) return reject('$early')
@@ -299,8 +318,23 @@ export class KeyedCommands implements CommandSource {
       return reject('$full')
     const expiresAtMs =
       notAfterMs === null ? this.#nowMs + this.#limits.idempotencyKeyMs : notAfterMs + graceMs
-    this.#firstCopies.set(id, { place, digest, expiresAtMs, retryOn })
+    const first = { id, sequence, place, digest, expiresAtMs, retryOn }
+    this.#firstCopies.push(first)
+    this.#latest.set(id, first)
     return 'runs'
+  }
+
+  /** Returns `null` if the command is no copy of a known one. */
+  #judgeCopy(id: string, [, , , digest, , , retryOn = null, sequence = 0]: KeyedInput): Verdict | null {
+    const first = this.#latest.get(id)
+    const remembered = this.#keys.get(id)
+    if (sequence < (first?.sequence ?? remembered?.[3] ?? 0)) return reject('$superseded')
+    if (remembered?.[3] === sequence)
+      return remembered[1] === digest ? { response: this.#keys.respond(id, remembered) } : reject('$reused')
+    if (first?.sequence !== sequence) return null
+    if (first.digest !== digest) return reject('$reused')
+    if (first.retryOn !== retryOn) first.retryOn = null
+    return { copyOf: first.place }
   }
 }
 
@@ -316,10 +350,16 @@ export const isIdempotencyName = (name: unknown): boolean =>
 /** Every process that Corosync admits can submit any input (R14.10). */
 function isKeyedInput(input: unknown): input is KeyedInput {
   if (!Array.isArray(input)) return false
-  const [client, key, notAfterMs, digest, name] = input
+  const [client, key, notAfterMs, digest, name, , , sequence = 0] = input
   const hasTime = notAfterMs === null || Number.isFinite(notAfterMs)
   const hasCommand = Number.isFinite(digest) && typeof name === 'string' && name !== keyedCommand
-  return isIdempotencyName(client) && isIdempotencyName(key) && hasTime && hasCommand
+  return (
+    isIdempotencyName(client) &&
+    isIdempotencyName(key) &&
+    hasTime &&
+    hasCommand &&
+    Number.isSafeInteger(sequence)
+  )
 }
 
 /** Writes the values side by side. In an array, a value of the highest permitted depth would be too deep. */
@@ -353,6 +393,11 @@ const rejections = {
     'CommandExpired',
     'unknown',
     'The deadline of the command passed long ago. The group no longer knows whether it applied an earlier copy',
+  ],
+  $superseded: [
+    'CommandExpired',
+    'unknown',
+    'This client id has since sent a command with a higher sequence number. Use a separate id for each concurrent command',
   ],
   $early: [
     'InvalidInput',

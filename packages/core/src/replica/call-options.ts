@@ -88,6 +88,7 @@ const submitNames = namesOf<SubmitOptions>({
 const idempotencyNames = namesOf<Idempotency>({
   client: true,
   key: true,
+  sequence: true,
   notAfterMs: true,
   fingerprint: true,
   retryOn: true,
@@ -97,18 +98,23 @@ export function checkSubmitOptions(call: SubmitOptions): void {
   checkCallOptions(call, submitNames)
   if (call.caller !== undefined && !isCaller(call.caller))
     bad(`caller must be an object with the strings name and role (got ${inspect(call.caller)})`)
-  if (call.idempotency === undefined) return
-  const { client, key, notAfterMs = 0, retryOn = '', fingerprint = [] } = { ...call.idempotency }
+  if (call.idempotency !== undefined) checkIdempotency(Object(call.idempotency))
+}
+
+function checkIdempotency(idempotency: Idempotency): void {
+  const { client, key, sequence, notAfterMs, retryOn = '', fingerprint = [] } = idempotency
   for (const [name, text] of Object.entries({ client, key }))
     if (!isIdempotencyName(text))
       bad(`idempotency.${name} must have 1 to ${idempotencyKeyLengthMax} characters (got ${inspect(text)})`)
-  if (!Number.isFinite(notAfterMs))
+  if (sequence !== undefined && !(Number.isSafeInteger(sequence) && sequence >= 1))
+    bad(`idempotency.sequence must be a whole number of at least 1 (got ${inspect(sequence)})`)
+  if ((notAfterMs !== undefined || sequence !== undefined) && !Number.isFinite(notAfterMs))
     bad(`idempotency.notAfterMs must be a cluster time in milliseconds (got ${inspect(notAfterMs)})`)
   if (!Array.isArray(fingerprint))
     bad(`idempotency.fingerprint must be an array (got ${inspect(fingerprint)})`)
   if (typeof retryOn !== 'string')
     bad(`idempotency.retryOn must be the code of a rejection (got ${inspect(retryOn)})`)
-  const problem = unknownName(Object.keys(call.idempotency), idempotencyNames, 'option idempotency.')
+  const problem = unknownName(Object.keys(idempotency), idempotencyNames, 'option idempotency.')
   if (problem !== null) bad(`Options of a call: ${problem}`)
 }
 

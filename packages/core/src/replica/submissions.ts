@@ -200,12 +200,19 @@ export class Submissions {
   #prepare({ name, given, variants }: ParsedCommand, { idempotency, caller }: SubmitOptions): Uint8Array {
     if (idempotency === undefined)
       return this.#checkSize(name, encodeVariants(...withCaller(name, variants, caller)))
-    const { client, key, notAfterMs = null, fingerprint = [name, given], retryOn = null } = idempotency
+    const {
+      client,
+      key,
+      notAfterMs = null,
+      fingerprint = [name, given],
+      retryOn = null,
+      sequence = 0,
+    } = idempotency
     // A schema may add other defaults to the next copy, such as a random id.
     const digest = digestCommand(name, fingerprint)
     const keyed = variants.map((variant) => ({
       ...variant,
-      input: [client, key, notAfterMs, digest, name, variant.input, retryOn] satisfies KeyedInput,
+      input: [client, key, notAfterMs, digest, name, variant.input, retryOn, sequence] satisfies KeyedInput,
     }))
     return this.#checkSize(name, encodeVariants(...withCaller(keyedCommand, keyed, caller)))
   }

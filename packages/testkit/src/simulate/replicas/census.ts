@@ -319,6 +319,8 @@ export const replicaEventKinds = [
   'time: disks hang',
   'command passed over',
   'command withdrawn',
+  'remote command: result',
+  'remote command: late copy rejected',
   'completed by the session table of a snapshot',
   'outcome unknown',
   'timer fired inside the machine',

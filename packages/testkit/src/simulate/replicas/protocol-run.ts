@@ -16,6 +16,7 @@ import type { Group, Workload } from './group.ts'
 import type { Generation } from './invariants/generations.ts'
 import type { CommandName } from './invariants/responses.ts'
 import { type Played, play, type SeedOptions } from './play.ts'
+import { applyRemote, RemoteClients, type RemoteCommand, type RemoteState } from './remote-clients.ts'
 import type { Outcome, Replica } from './replica.ts'
 import { drawSetting, type SettingChoice } from './setting.ts'
 import { TimePhase } from './time-phase.ts'
@@ -49,6 +50,7 @@ const withdrawOneIn = 24
 const timerOneIn = 6
 const timePhaseOneIn = 2
 const holdOneIn = 2
+const remoteClientsOneIn = 3
 
 /** Clients of `testMachine`. The machine returns the index of each command, to check the invariants I5 and I6. */
 export class TestWorkload implements Workload {
@@ -59,6 +61,7 @@ export class TestWorkload implements Workload {
   readonly #places = new Map<Incarnation, number>()
   readonly #timePhase: TimePhase | null
   readonly #operator: HoldingOperator | null
+  readonly #remote: RemoteClients | null
 
   constructor(group: Group, seed: number) {
     this.#group = group
@@ -67,10 +70,12 @@ export class TestWorkload implements Workload {
     const random = new Random(mixSeeds(seed, 0x401d))
     this.#operator =
       group.setting.upgrade && random.oneIn(holdOneIn) ? new HoldingOperator(group, random) : null
+    this.#remote =
+      seed % remoteClientsOneIn === 0 ? new RemoteClients(group, new Random(mixSeeds(seed, 0x1012))) : null
   }
 
   afterRecovery(): boolean {
-    return this.#timePhase?.step() ?? true
+    return (this.#timePhase?.step() ?? true) && (this.#remote?.sendLastCopies() ?? true)
   }
 
   makeState(machine: Machine): ReplicatedState {
@@ -103,6 +108,8 @@ export class TestWorkload implements Workload {
   emitted(replica: Replica, index: Index, events: readonly unknown[]): void {
     const generation = this.#generationOf(replica)
     for (const event of events as readonly MachineEvent[]) {
+      if (event.what === 'repeated')
+        throw new Violation('I5', `remote command ${event.key} was applied twice, or after a later one`)
       if (event.what === 'expiry') this.#timePhase?.expired(event.key)
       else if (event.what === 'timer') this.#group.census.count('timer fired inside the machine')
       else generation?.commands.applied(replica.nodeid, event.name, index)
@@ -114,6 +121,7 @@ export class TestWorkload implements Workload {
       if (replica.withdraw()) this.#group.census.count('command withdrawn')
     } else if (replica.waiting >= this.#group.setting.waitingMax) return
     else if (random.oneIn(readOneIn)) this.#read(replica)
+    else if (this.#remote !== null && random.oneIn(2)) this.#remote.act(replica)
     else this.#write(replica, random.oneIn(timerOneIn) ? 'later' : 'write')
   }
 
@@ -161,6 +169,7 @@ interface Ordered {
 type MachineEvent =
   | { readonly what: 'command' | 'timer'; readonly name: CommandName }
   | { readonly what: 'expiry'; readonly key: string }
+  | { readonly what: 'repeated'; readonly key: string }
 
 interface TestState {
   count: number
@@ -170,6 +179,7 @@ interface TestState {
   joined: number
   left: Record<LeaveReason, number>
   migrations: number
+  remote: RemoteState
 }
 
 const timerMs = 50
@@ -200,6 +210,7 @@ function defineVersion(version: number): Machine<TestState> {
       joined: 0,
       left: { left: 0, 'process-died': 0, 'node-lost': 0 },
       migrations: 0,
+      remote: {},
     }),
     limits: { ...limits, openCommandsMax: limits.openCommandsMax + version },
     ...(previous && {
@@ -222,6 +233,7 @@ function defineVersion(version: number): Machine<TestState> {
     },
     reducers: {
       write,
+      remote: (state, command: RemoteCommand, context) => applyRemote(state.remote, command, context),
       lease(_state, { key, ttlMs }: { key: string; ttlMs: number }, context) {
         context.schedule(key, { ttlMs }, 'expire', key)
         return context.timeOfDay
