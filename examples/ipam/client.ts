@@ -22,12 +22,13 @@ try {
   console.log(`Cyd has to wait: ${error.message}`)
 }
 
-for await (const { key, after } of ipam.watch.leases()) {
-  console.log(after === undefined ? `${key} is free` : `${key} belongs to ${after.owner}`)
-  if (after === undefined && key === bob.address) break
+for await (const changes of ipam.watch.leases()) {
+  for (const { key, after } of changes)
+    console.log(after === undefined ? `${key} is free` : `${key} belongs to ${after.owner}`)
+  const ofBob = changes.find(({ key }) => key === bob.address)
+  if (ofBob !== undefined && ofBob.after === undefined) break
   // Bob keeps his address for only one more second.
-  if (after?.until.getTime() === bob.until.getTime() && key === bob.address)
-    await ipam.submit.renew({ ...bob, forMs: 1000 })
+  if (ofBob?.after?.until.getTime() === bob.until.getTime()) await ipam.submit.renew({ ...bob, forMs: 1000 })
 }
 
 await ipam.submit.release(ann)

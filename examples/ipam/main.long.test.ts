@@ -57,7 +57,7 @@ test('calls continue during an upgrade, and a lease of version 1 can be renewed 
   await ipam.submit.addRange({ name: 'lan', range: { network: '10.0.1', first: 1, last: 1 } })
   is((await ipam.query.pools()).get('lan')?.length, 2)
   is((await ipam.submit.allocate({ pool: 'lan', owner: 'bob' })).address, '10.0.1.1')
-  while ((await watch.next()).value?.key !== '10.0.1.1');
+  while (!(await watch.next()).value?.some(({ key }) => key === '10.0.1.1'));
   is(startsOver, 1)
 
   const notified = once(hook, 'request')

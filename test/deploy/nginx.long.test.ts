@@ -1,6 +1,8 @@
 // The lock service and the configuration store behind a real nginx. It buffers and compresses answers, and
 // replaces the Host header.
 
+import { readFileSync } from 'node:fs'
+import { StoreClient } from '@quorate/client'
 import { lockService } from '@quorate/locks'
 import { DevGroup } from '@quorate/server'
 import { storeService } from '@quorate/store'
@@ -43,5 +45,32 @@ test('changes of the configuration store pass the proxy at once, and entity tags
   }
   await group.close()
 })
+
+/** The lines of docs/websocket.md that let nginx pass upgrades on. */
+const upgrades = readFileSync('docs/websocket.md', 'utf8')
+  .match(/proxy_(http_version|set_header) .*/g)
+  ?.join(' ')
+
+for (const [title, directives] of Object.entries({
+  'passes upgrades on': upgrades,
+  'ignores upgrades': '',
+  'rejects upgrades': 'if ($http_upgrade) { return 403; }',
+}))
+  test(`the client works through a proxy that ${title}`, async () => {
+    await using group = await DevGroup.open(storeService, { limits: { deadlineMs: 60_000 }, insecure: false })
+    await using nginx = await Nginx.open(`${group.url(1)}/`, '/api/', directives)
+    const token = await group.createToken('ann', { role: 'client' })
+    await using client = new StoreClient({ urls: [nginx.url], token, responseTimeoutMs: 60_000 })
+    const watch = client.watch('', new AbortController().signal)
+    await watch.next()
+    let requests = 0
+    group.node(1).app.server.on('request', () => requests++)
+    await Promise.all(['a', 'b'].map((key) => client.put(key, 'x')))
+    is((await watch.next()).value.value, 'x')
+    is((await client.get('b'))?.value, 'x')
+    is(requests === 0, directives === upgrades)
+    await client.put('large', 'x'.repeat(500_000))
+    is((await client.get('large'))?.value.length, 500_000)
+  })
 
 uvu.test.run()

@@ -3,7 +3,9 @@
 
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, request, type ServerResponse } from 'node:http'
+import { connect as connectSocket } from 'node:net'
 import { join } from 'node:path'
+import type { Duplex } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import { type Connection, connect } from '@quorate/client'
 import { listen } from '@quorate/server/internal'
@@ -12,6 +14,7 @@ import { equal, is, ok } from 'uvu/assert'
 import { temporaryFolder } from '../../scripts/temporary-folder.ts'
 import { clusterTest } from '../support/cluster-test.ts'
 import type { service } from '../support/programs/ledger-service.ts'
+import { breakSometimes } from '../support/relay.ts'
 import { waitUntil } from '../support/wait-until.ts'
 
 const test = clusterTest('exactly once')
@@ -61,9 +64,36 @@ async function forward(
   outgoing.end()
 }
 
+const breaks = { before: 0, during: 0, after: 0 }
+
+/** Passes a WebSocket on, and breaks it at a third of the client's frames. */
+function tunnel(socketPath: string, { url, headers }: IncomingMessage, client: Duplex): void {
+  const node = connectSocket(socketPath)
+  const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`)
+  node.write(`GET ${url} HTTP/1.1\r\n${lines.join('')}\r\n`)
+  client
+    .on(
+      'data',
+      breakSometimes(client, node, () => 1 / 3, breaks),
+    )
+    .on('end', () => node.end())
+  node.on('close', () => client.destroy())
+  node.on('data', (bytes: Buffer) => {
+    // A watcher sends almost nothing, so its streams are cut here.
+    const isCut = bytes.includes('event: ') && Math.random() < 1 / 10
+    if (client.writable) client.write(isCut ? bytes.subarray(0, Math.random() * bytes.length) : bytes)
+    if (isCut) node.destroy()
+  })
+  for (const socket of [client, node]) socket.on('error', () => node.destroy())
+}
+
+/** The proxy of node 2 rejects upgrades, so a command changes between a WebSocket and HTTP when it is repeated. */
 async function openProxy(node: ClusterNode) {
   const server = createServer((incoming, outgoing) =>
     forward(socketOf(node), incoming, outgoing).catch(() => outgoing.destroy()),
+  )
+  server.on('upgrade', (incoming, client) =>
+    node.id === 2 ? client.destroy() : tunnel(socketOf(node), incoming, client),
   )
   const close = (): void => {
     server.close()
@@ -76,9 +106,12 @@ async function openProxy(node: ClusterNode) {
 async function watch(client: Connection<typeof service>, onStartOver: () => void) {
   const table = async () => {
     const copy = new Map<string, unknown>()
-    for await (const { key, after } of client.watch.calls(undefined, { onStartOver })) {
-      ok(!copy.has(key), `${key} was reported twice`)
-      if (copy.set(key, after).size === callCount) break
+    for await (const changes of client.watch.calls(undefined, { onStartOver })) {
+      for (const { key, after } of changes) {
+        ok(!copy.has(key), `${key} was reported twice`)
+        copy.set(key, after)
+      }
+      if (copy.size === callCount) break
     }
     return copy
   }
@@ -128,13 +161,19 @@ test(`each of ${callCount} calls is applied once and gets its true result, and w
     ])
     const calls = await direct.query.calls()
     console.log(
-      `${seen.lost} of ${seen.responses} answers were lost. The watches needed ${seen.streams} streams`,
+      `${seen.lost} of ${seen.responses} responses of HTTP were lost, and it had ${seen.streams} streams. WebSockets broke:`,
+      breaks,
     )
     equal([calls.size, new Set([...calls.values()].map(({ times }) => times))], [callCount, new Set([1])])
     equal(results, calls)
     equal(copy, calls)
     is(startsOver, 0)
-    ok(seen.lost > callCount / 3 && seen.streams > 10)
+    const faults = [seen.lost, ...Object.values(breaks)]
+    ok(
+      faults.reduce((sum, count) => sum + count) > callCount / 3 &&
+        Math.min(...faults) > 100 &&
+        seen.streams > 10,
+    )
   } finally {
     await Promise.all([watcher, direct, ...clients].map((client) => client.close()))
     for (const { close } of proxies) close()

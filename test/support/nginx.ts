@@ -17,7 +17,7 @@ export class Nginx implements AsyncDisposable {
   readonly #folder = temporaryFolder('nginx')
   readonly #process
 
-  private constructor(port: number, target: string, location: string) {
+  private constructor(port: number, target: string, location: string, directives: string) {
     this.url = `http://127.0.0.1:${port}${location.slice(0, -1)}`
     const kinds = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi']
     writeFileSync(
@@ -27,7 +27,7 @@ export class Nginx implements AsyncDisposable {
        http {
          access_log off; gzip on; gzip_proxied any; gzip_min_length 1; gzip_types *;
          ${kinds.map((kind) => `${kind}_temp_path ${this.#folder}/${kind};`).join(' ')}
-         server { listen 127.0.0.1:${port}; location ${location} { proxy_pass ${target}; } }
+         server { listen 127.0.0.1:${port}; location ${location} { proxy_pass ${target}; ${directives} } }
        }`,
     )
     const options = ['-p', this.#folder, '-e', 'stderr', '-c', join(this.#folder, 'conf')]
@@ -35,11 +35,11 @@ export class Nginx implements AsyncDisposable {
   }
 
   /** Starts an nginx that forwards all requests below the path `location` to `target`. */
-  static async open(target: string, location = '/'): Promise<Nginx> {
+  static async open(target: string, location = '/', directives = ''): Promise<Nginx> {
     const free = createServer()
     const port = await listen(free, 0)
     await new Promise((resolve) => free.close(resolve))
-    const nginx = new Nginx(port, target, location)
+    const nginx = new Nginx(port, target, location, directives)
     while (!(await fetch(nginx.url).then(Boolean, () => false))) await sleep(20)
     return nginx
   }

@@ -2,6 +2,28 @@
 
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
+import type { Duplex } from 'node:stream'
+
+type Breaks = Record<'before' | 'during' | 'after', number>
+
+/**
+ * Returns the function that forwards a client's bytes to a node. At random, it breaks the connection: before the node has
+ * the bytes, while it handles them, or after it has responded.
+ */
+export const breakSometimes =
+  (client: Duplex, node: Duplex, ratio: () => number, breaks: Breaks) =>
+  (bytes: Buffer): void => {
+    const moment = (['before', 'during', 'after'] as const)[Math.floor((3 * Math.random()) / ratio())]
+    const cut = (): void => {
+      client.destroy()
+      node.end()
+    }
+    if (moment !== 'before') node.write(bytes)
+    if (moment === undefined) return
+    breaks[moment] += 1
+    if (moment === 'after') node.prependOnceListener('data', cut)
+    else cut()
+  }
 
 export class Relay {
   readonly #server = createServer((client) => this.#connect(client))
@@ -9,6 +31,9 @@ export class Relay {
   readonly #sockets = new Set<Socket>()
   /** Delay of each answer, in milliseconds. */
   delayMs = 0
+  /** Probability that a connection breaks when the client sends something. See `breakSometimes`. */
+  breakRatio = 0
+  readonly breaks: Breaks = { before: 0, during: 0, after: 0 }
   #hangs = false
 
   private constructor(target: string) {
@@ -49,7 +74,10 @@ export class Relay {
   #connect(client: Socket): void {
     const { hostname, port } = this.#target
     const node = connect({ host: hostname, port: Number(port) })
-    client.on('data', (bytes) => node.write(bytes))
+    client.on(
+      'data',
+      breakSometimes(client, node, () => this.breakRatio, this.breaks),
+    )
     node.on('data', (bytes) => setTimeout(() => client.writable && client.write(bytes), this.delayMs))
     node.on('close', () => setTimeout(() => client.destroySoon(), this.delayMs))
     for (const socket of [client, node]) {

@@ -8,10 +8,9 @@ import {
   ServiceCalls,
   ServiceRejection,
   type ServiceTypes,
-  type StreamOptions,
-  type WatchOptions,
 } from './base/calls.ts'
 import { Nodes, type NodesOptions } from './base/nodes.ts'
+import type { Stream, StreamOptions, WatchOptions } from './base/watches.ts'
 import type { AdminOperations } from './types.ts'
 
 /** A result of `defineService`. Only the compiler has its property `types`. */
@@ -27,7 +26,7 @@ type Calls<All, Options> = {
 
 type Watches<All> = {
   readonly [Name in keyof All]: All[Name] extends (...input: infer Input) => infer Value
-    ? (...args: [...Input, options?: WatchOptions<Input[0], Value>]) => AsyncGenerator<Value, void>
+    ? (...args: [...Input, options?: WatchOptions<Input[0], Value>]) => Stream<Value>
     : never
 }
 
@@ -61,17 +60,18 @@ export interface ServiceClient<Types extends Operations> {
   /** One function for each query that returns a page. It yields the items of all pages. */
   readonly list: Lists<Types['queries']>
   /**
-   * One function for each watch. For a table, it yields each entry and then each change. For another value, it yields
+   * One function for each watch. For a table, it yields lists: first all rows, even if there are none, and then the changes
+   * of one or more whole commands. For another value, it yields
    * the value and then each new one. After a lost connection, it continues at any node without a gap, and never goes
    * back. Once it has started, it waits for a node without a timeout.
    */
   readonly watch: Watches<Types['watches']>
   /**
-   * Yields the machine's events, from the start of the iteration on. It resumes like a watch.
+   * Yields the machine's events, from the start of the stream on: see `Stream.start`. It resumes like a watch.
    *
    * @throws {ServiceError} `too-old`, `superseded`: events were missed, and no node has them
    */
-  events(options?: StreamOptions): AsyncGenerator<(Types & ServiceTypes)['event'], void>
+  events(options?: StreamOptions): Stream<(Types & ServiceTypes)['event']>
   /** Returns whether the machine has rejected a command: with this code, or with any if none is given. */
   isRejection<Code extends (Types & ServiceTypes)['rejectionCode']>(
     error: unknown,
@@ -109,10 +109,11 @@ const defaultDeadlineMs = 30_000
  *
  * await using ipam = connect<typeof service>(['http://10.0.0.1:8080', 'http://10.0.0.2:8080'], { token })
  * const lease = await ipam.submit.allocate({ pool: 'lan', owner: 'ann' })
- * for await (const { key, after } of ipam.watch.leases()) console.log(key, after)
+ * for await (const changes of ipam.watch.leases()) console.log(changes)
  * ```
  *
- * @param urls of the nodes, the nearest first. The client asks the same node until that node stops responding
+ * @param urls of the nodes, the nearest first. The client asks the same node until that node stops responding. In a
+ *   browser, a URL may be relative
  * @param options `deadlineMs` defaults to 30,000 here
  * @throws {TypeError} the list is empty, or an entry is not a URL
  */

@@ -4,20 +4,19 @@
 
 export { type BackupOptions, downloadBackup } from './backup.ts'
 export {
-  type Change,
   type CommandOptions,
   type HoldOptions,
   type Page,
   type QueryOptions,
   ServiceRejection,
   type ServiceTypes,
-  type StreamOptions,
-  type WatchOptions,
 } from './base/calls.ts'
 export type { ChangeOptions } from './base/conditions.ts'
 export { ServiceError } from './base/errors.ts'
 export type { OnceOptions } from './base/exactly-once.ts'
-export type { ClientOptions, Credentials, NodesOptions } from './base/nodes.ts'
+export type { ClientOptions, NodesOptions } from './base/nodes.ts'
+export type { TlsOptions } from './base/transport.ts'
+export type { Change, Stream, StreamOptions, WatchOptions } from './base/watches.ts'
 export {
   type AdminClient,
   type Connection,

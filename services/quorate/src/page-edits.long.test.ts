@@ -5,7 +5,7 @@ import type { Page } from 'playwright-core'
 import { equal, is } from 'uvu/assert'
 import { service as allocator } from '../../../examples/ipam/v1.ts'
 import { putKey } from './kv/keys.test-support.ts'
-import { pageSuite } from './page.test-support.ts'
+import { overHttp, pageSuite } from './page.test-support.ts'
 import { service } from './serve.ts'
 
 const { suite, test } = pageSuite('edits on the web page')
@@ -60,7 +60,7 @@ test('a saved job stays paused', async ({ group, show }) => {
 })
 
 test('a setting of one node never lands on another', async ({ group, show }) => {
-  const page = await show('settings')
+  const page = await show('settings', overHttp)
   const save = async (): Promise<void> => {
     await press(page, 'Save')
     await page.locator('dialog .problem').or(page.getByText('http.deadlineMs is ')).waitFor()

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { JobSpec } from '@quorate/client'
 import { equal, is, match } from 'uvu/assert'
-import { type PageContext, pageSuite } from './page.test-support.ts'
+import { overHttp, type PageContext, pageSuite } from './page.test-support.ts'
 
 const { suite, test } = pageSuite('jobs on the web page')
 
@@ -121,7 +121,7 @@ test('the list shows the state of each job, and the totals filter it', async (co
 
 test('a new job is in the list at once, before the node reports a change', async (context) => {
   await put(context, 'older', { command: 'true' })
-  const page = await context.show('overview')
+  const page = await context.show('overview', overHttp)
   await page.route('**/watches/jobs/changes', () => undefined)
   await page.goto(`${context.group.url(1)}/#/new-job`)
   await page.getByRole('option', { name: 'older' }).waitFor()

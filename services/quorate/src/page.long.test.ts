@@ -7,7 +7,7 @@ import type { Route } from 'playwright-core'
 import { equal, is, match } from 'uvu/assert'
 import { waitUntil } from '../../../test/support/wait-until.ts'
 import { putKey } from './kv/keys.test-support.ts'
-import { type PageContext, pageSuite } from './page.test-support.ts'
+import { overHttp, type PageContext, pageSuite } from './page.test-support.ts'
 import { timeouts } from './program.test-support.ts'
 import { service } from './serve.ts'
 
@@ -173,7 +173,7 @@ test('a lock named .. can be seen, although browsers remove these dots from a pa
 
 test('the editor keeps text that the user types while a key is saved or its lease is renewed', async (context) => {
   await put(context, 'typed', '1', 3_000_000)
-  const page = await context.show('keys/typed')
+  const page = await context.show('keys/typed', overHttp)
   const field = page.getByLabel('Value', { exact: true })
   await field.fill('12')
   await page.route('**/commands/store/put', async (route) => {
@@ -197,7 +197,7 @@ test('the editor keeps text that the user types while a key is saved or its leas
 })
 
 test('a new key is sent once, even if Ctrl+S is pressed twice', async (context) => {
-  const page = await context.show('new-key')
+  const page = await context.show('new-key', overHttp)
   const sent: Route[] = []
   await page.route('**/commands/store/put', (route) => void sent.push(route))
   const name = page.getByLabel('Name', { exact: true })
@@ -232,7 +232,7 @@ test('a key with a modifier, such as Alt+Left for "back", does not close a branc
 
 test('the list of keys stays complete while the page moves to another node', async (context) => {
   await put(context, 'listed', '1')
-  const page = await context.show('keys')
+  const page = await context.show('keys', overHttp)
   const key = page.getByRole('treeitem', { name: 'listed' })
   await key.waitFor()
   // The next node has sent no keys yet.
@@ -292,7 +292,7 @@ test('a key can be selected in the state tree even if it has the same name as th
 })
 
 test('an empty log is not blamed on a filter that was cleared', async ({ show }) => {
-  const page = await show('overview')
+  const page = await show('overview', overHttp)
   await page.route('**/queries/admin/log', (route) =>
     route.fulfill({ json: { result: { records: [], before: null } } }),
   )
@@ -397,7 +397,7 @@ test('the log shows no entries that the group has lost', async (context) => {
 test('older entries that arrive after the filter has changed are left out', async (context) => {
   await put(context, 'needle', '')
   for (let count = 0; count < 250; count++) await put(context, 'hay', `${count}`)
-  const page = await context.show('log')
+  const page = await context.show('log', overHttp)
   const rows = page.getByRole('listbox').getByRole('option')
   await rows.first().waitFor()
   const asked = new Promise<Route>((resolve) =>
@@ -482,7 +482,7 @@ test('an identity with prefixes is offered only what it may use, and none of its
     await putKey(store, name, '1')
     await jobs.submit.put({ name, spec: { command: 'true', every: '1h' }, condition: 'any', by: 'ann' })
   }
-  const page = await show('overview')
+  const page = await show('overview', overHttp)
   const refused: string[] = []
   page.on('response', (response) => response.status() === 403 && refused.push(response.url()))
   await page.goto(`${group.url(1)}/#token=${token}`)

@@ -12,8 +12,11 @@ export interface PageContext {
   group: DevGroup<Services>
   browser: Browser
   /** Opens the web page of node 1. `address` is the part of the URL after `#/`, such as `jobs`. */
-  show(address: string, options?: BrowserContextOptions): Promise<Page>
+  show(address: string, options?: BrowserContextOptions & Partial<typeof overHttp>): Promise<Page>
 }
+
+/** Makes the page fall back to HTTP, so that a test can intercept single calls. */
+export const overHttp = { rejectsWebSockets: true }
 
 const executablePath = spawnSync('which', ['chromium'], { encoding: 'utf8' }).stdout.trim()
 
@@ -30,9 +33,10 @@ export function pageSuite(name: string): { readonly suite: uvu.Test<PageContext>
     await build({ root: 'packages/page', logLevel: 'warn' })
     context.group = await DevGroup.open(service, { log: null })
     context.browser = await chromium.launch({ executablePath, args: ['--no-sandbox'] })
-    context.show = async (address, options = {}) => {
+    context.show = async (address, { rejectsWebSockets, ...options } = {}) => {
       const browsing = await context.browser.newContext(options)
       browsing.setDefaultTimeout(hangLimitMs)
+      if (rejectsWebSockets) await browsing.routeWebSocket('**/websocket', (socket) => socket.close())
       const page = await browsing.newPage()
       await page.goto(`${context.group.url(1)}/#/${address}`)
       return page

@@ -31,6 +31,7 @@ async function open(options: DevOptions) {
     async isolate() {
       group.network.partition([[1], [2, 3]])
       await until(() => replica.status.obstacle?.reason === 'no-quorum')
+      await group.node(2).replica.ready()
       await group.node(2).replica.barrier()
     },
     async [Symbol.asyncDispose]() {

@@ -72,18 +72,6 @@ test('a stale read succeeds on a node without a majority', async ({ client, grou
   is((await linearizable)?.value, 'new')
 })
 
-test('a stale read never shares a batch', async () => {
-  const urls: unknown[] = []
-  await using site = createServer(({ url }, response) => {
-    urls.push(url)
-    response.setHeader('content-type', 'application/json').end('{}')
-  }).listen(0, '127.0.0.1')
-  await once(site, 'listening')
-  await using client = new StoreClient({ urls: [`http://127.0.0.1:${(site.address() as AddressInfo).port}`] })
-  await Promise.all([client.get('a'), client.get('b', { stale: true })])
-  equal(urls.sort(), ['/queries/store/get', '/queries/store/get?stale=true'])
-})
-
 test('a change is refused if its condition does not hold', async ({ client }) => {
   const revision = await client.put('a', 'x', { condition: 'absent' })
   is(await codeOf(client.put('a', 'y', { condition: 'absent' })), 'revision-mismatch')

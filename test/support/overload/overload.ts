@@ -11,8 +11,10 @@ import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { formatTarget, type Parts, type Route, readRoutes, sampleOf } from '../openapi.ts'
+import { isOperation, RawSocket } from '../raw-socket.ts'
 import { type EtcdTarget, listEtcdTargets, listLargeEtcdTargets } from './etcd-targets.ts'
 import { listHttp2Rounds, listLargeHttp2Rounds } from './http2-attacks.ts'
+import { listCallRounds, listFrameRounds } from './websocket-attacks.ts'
 
 /** A request that an attacker repeats. */
 interface Target {
@@ -26,16 +28,6 @@ interface Target {
 const adjustments: Readonly<Record<string, Parts>> = {
   'POST /queries/admin/rows': { body: { service: 'store', table: 'changes', limit: 200 } },
   'POST /queries/admin/setting': { body: { name: 'http.deadlineMs' } },
-  'POST /batch': {
-    body: {
-      calls: Array(128).fill({
-        method: 'POST',
-        path: '/queries/store/get',
-        headers: { 'content-type': 'application/json' },
-        body: '{"key":"large"}',
-      }),
-    },
-  },
   'POST /commands/jobs/put': { body: { job: 'small', spec: { handler: 'absent' } } },
 }
 
@@ -91,10 +83,11 @@ export interface Attack {
   readonly steps: readonly (string | Buffer)[]
   readonly reads: 'all' | 'slowly' | 'nothing'
   readonly isHttp2?: true
+  readonly isWebSocket?: true
 }
 
 /** Give each front a node of its own. The peaks of different attacks would add up, because a process keeps freed memory. */
-export const fronts = ['routes', 'gateway', 'http2', 'uploads'] as const
+export const fronts = ['routes', 'websocket', 'gateway', 'http2', 'uploads'] as const
 export type Front = (typeof fronts)[number]
 
 /** One attack on one target. */
@@ -140,8 +133,8 @@ function* listGatewayRounds(): Iterable<Round> {
     }
 }
 
-/** Time after which an attack through HTTP/2 ends if it reads its answers, in milliseconds. */
-const http2AttackMs = 2_000
+/** Time after which an attack through HTTP/2 or WebSockets ends if it reads its answers, in milliseconds. */
+const framesAttackMs = 2_000
 
 export interface Outcome {
   /** Longest time that the well-behaved client has waited for an answer. */
@@ -175,15 +168,18 @@ export class OverloadTest implements AsyncDisposable {
 
   /** `routes` are those of the OpenAPI document, and some requests that have no route. */
   async *listRounds(front: Front): AsyncIterable<Round> {
-    if (front !== 'routes')
+    if (front !== 'routes' && front !== 'websocket')
       return yield* { gateway: listGatewayRounds, http2: listHttp2Rounds, uploads: listLargeHttp2Rounds }[
         front
       ]()
     for (const route of this.#routes) {
       const { applied } = JSON.parse(await this.ask('GET', '/queries/admin/replica')).result
-      yield* listAttacks(makeTarget(route, applied))
+      const target = makeTarget(route, applied)
+      const waits = route.schema.properties?.['query']?.properties?.['holdMs'] !== undefined
+      if (front === 'routes') yield* listAttacks(target)
+      else if (isOperation(route)) yield* listCallRounds(route.template, target.body, waits)
     }
-    yield* strays.flatMap(listAttacks)
+    yield* front === 'routes' ? strays.flatMap(listAttacks) : listFrameRounds()
   }
 
   /** @throws {Error} the node has ended, or has refused the well-behaved client */
@@ -203,8 +199,9 @@ export class OverloadTest implements AsyncDisposable {
         for (const socket of sockets) socket.write(bytes)
       }
       // Clients that read can keep a node busy for minutes. Their attack ends when each has had an answer.
-      const endMs = performance.now() + http2AttackMs
-      const lasts = (): boolean => (attack.isHttp2 ? performance.now() < endMs : silent > 0)
+      const endMs = performance.now() + framesAttackMs
+      const lasts = (): boolean =>
+        attack.isHttp2 || attack.isWebSocket ? performance.now() < endMs : silent > 0
       while ((await this.#isBusy()) && (lasts() || attack.reads === 'nothing'));
       isOver = true
     }
@@ -234,13 +231,14 @@ export class OverloadTest implements AsyncDisposable {
     await once(this.#child, 'exit')
   }
 
-  /** Writes and reads a key, also through gRPC, until the attack is over. Returns the longest wait in milliseconds. */
+  /** Writes and reads a key, also through gRPC and a WebSocket, until the attack is over. Returns the longest wait in milliseconds. */
   async #behave(isOver: () => boolean): Promise<number> {
     let longestMs = 0
     const steps = [
       () => this.ask('PUT', '/keys/own', 'value'),
       () => this.ask('GET', '/keys/own'),
       () => this.#readThroughGrpc(),
+      () => this.#readThroughWebSocket(),
     ]
     for (let count = 0; count < steps.length || !isOver(); count++) {
       const startMs = performance.now()
@@ -250,6 +248,12 @@ export class OverloadTest implements AsyncDisposable {
       if (!isOver()) await sleep(50)
     }
     return longestMs
+  }
+
+  async #readThroughWebSocket(): Promise<void> {
+    using socket = await RawSocket.open('http://localhost', { createConnection: () => connect(this.#path) })
+    const [status, body] = await socket.call('/queries/store/get', { token: 'bob', body: '{"key":"own"}' })
+    if (status !== 200) throw new Error(`A call on a WebSocket has failed: ${status} ${body}`)
   }
 
   async #readThroughGrpc(): Promise<void> {

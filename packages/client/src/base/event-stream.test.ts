@@ -4,11 +4,19 @@ import { createServer } from 'node:http'
 import { text } from 'node:stream/consumers'
 import { test } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
-import { follow } from './event-stream.ts'
-import { Nodes, type Request } from './nodes.ts'
+import { type FollowOptions, follow } from './event-stream.ts'
+import type { Request } from './node.ts'
+import { Nodes } from './nodes.ts'
 import { listen } from './stand-in.test-support.ts'
 
 const eventText = (name: string, data: unknown): string => `event: ${name}\ndata: ${JSON.stringify(data)}\n\n`
+
+const root = (): Request => ({ method: 'GET', path: '/' })
+
+/** Yields only the events that the node has sent. */
+async function* followRoot(nodes: Nodes, signal: AbortSignal, options?: FollowOptions) {
+  for await (const event of follow(nodes, root, signal, options)) if (event.event !== 'open') yield event
+}
 
 test('an event may contain line separators, which JSON does not escape', async () => {
   const data = { value: 'a\u2028b\u2029c\r\nd' }
@@ -17,7 +25,7 @@ test('an event may contain line separators, which JSON does not escape', async (
     response.write(eventText('first', data) + eventText('second', {}))
   })
   const nodes = new Nodes([await listen(server)], { responseTimeoutMs: 60_000 })
-  for await (const { event, data: received } of follow(nodes, '/', new AbortController().signal)) {
+  for await (const { event, data: received } of followRoot(nodes, new AbortController().signal)) {
     equal([event, received], ['first', data])
     break
   }
@@ -31,7 +39,7 @@ test("if the signal fires after the stream has ended, the client throws the sign
   })
   const nodes = new Nodes([await listen(server)], { responseTimeoutMs: 60_000 })
   const end = new AbortController()
-  const events = follow(nodes, '/', end.signal)
+  const events = followRoot(nodes, end.signal)
   is((await events.next()).value?.event, 'last')
   end.abort('enough')
   is(await events.next().catch((reason) => reason), 'enough')
@@ -50,7 +58,7 @@ test('a client that has had a stream waits for its node, however long it is away
     responseTimeoutMs: 60_000,
     deadlineMs: 1,
   })
-  const events = follow(nodes, '/', new AbortController().signal)
+  const events = followRoot(nodes, new AbortController().signal)
   equal([(await events.next()).value?.event, (await events.next()).value?.event], ['1', '4'])
   nodes.close()
   server.close()
@@ -70,13 +78,13 @@ test('a refused stream is opened on another node, but other requests stay with t
   const urls = await Promise.all(servers.map(listen))
   const nodes = new Nodes(urls, { responseTimeoutMs: 60_000 })
   const { signal } = new AbortController()
-  for await (const { event, node } of follow(nodes, '/', signal)) {
+  for await (const { event, node } of followRoot(nodes, signal)) {
     equal([event, node.url, nodes.current.url], ['current', urls[2], urls[0]])
     break
   }
   nodes.close()
   const onlyFull = new Nodes(urls.slice(0, 1), { responseTimeoutMs: 60_000 })
-  const error = await follow(onlyFull, '/', signal)
+  const error = await followRoot(onlyFull, signal)
     .next()
     .catch((each) => each)
   is(error.code, 'too-many-streams')
@@ -95,12 +103,9 @@ test('each stream gets a new request, which can name the id of the last event', 
   const seen: unknown[] = []
   let body = '0'
   const request = (): Request => ({ method: 'POST', path: '/', headers: { 'content-type': 'a/b' }, body })
-  const onOpen = (): unknown => seen.push('open')
-  for await (const { id, data } of follow<string[]>(nodes, request, new AbortController().signal, {
-    onOpen,
-  })) {
-    body = `${id}`
-    if (seen.push(`${id} ${data}`) > 2) break
+  for await (const { event, id, data } of follow(nodes, request, new AbortController().signal)) {
+    body = id ?? body
+    if (seen.push(event === 'open' ? event : `${id} ${data}`) > 3) break
   }
   equal(seen, ['open', '1 POST,a/b', 'open', '2 POST,a/b'])
   nodes.close()
@@ -117,10 +122,10 @@ test('the other nodes are asked only after the refusals that the caller names', 
   ]
   const nodes = new Nodes(await Promise.all(servers.map(listen)), { responseTimeoutMs: 60_000 })
   const first = (tryOthersOn: string[]): Promise<unknown> =>
-    follow(nodes, '/', new AbortController().signal, { tryOthersOn })
+    followRoot(nodes, new AbortController().signal, { tryOthersOn })
       .next()
       .then(
-        ({ value }) => value.event,
+        ({ value }) => value?.event,
         ({ code }) => code,
       )
   equal([await first([]), await first(['too-old'])], ['too-old', 'resumed'])
@@ -134,7 +139,7 @@ test('a stream that falls silent is opened again', async () => {
     response.writeHead(200, { 'content-type': 'text/event-stream' }).write(eventText('count', ++requests))
   })
   const nodes = new Nodes([await listen(server)], { responseTimeoutMs: 60_000, silenceMs: 50 })
-  for await (const { data } of follow<number>(nodes, '/', new AbortController().signal)) if (data > 1) break
+  for await (const { data } of followRoot(nodes, new AbortController().signal)) if (data === 2) break
   nodes.close()
   server.close()
 })
@@ -144,17 +149,9 @@ test('while no node has a majority, streams are opened less and less often', asy
     response.writeHead(200, { 'content-type': 'text/event-stream' }).write(eventText('no-quorum', {}))
   })
   const nodes = new Nodes([await listen(server)], { responseTimeoutMs: 60_000 })
-  const end = new AbortController()
   const timesMs: number[] = []
-  const onOpen = (): void => {
-    if (timesMs.push(performance.now()) === 3) end.abort('enough')
-  }
-  is(
-    await follow(nodes, '/', end.signal, { onOpen })
-      .next()
-      .catch((reason) => reason),
-    'enough',
-  )
+  for await (const _ of follow(nodes, root, new AbortController().signal))
+    if (timesMs.push(performance.now()) === 3) break
   ok(Number(timesMs[2]) - Number(timesMs[1]) > 350)
   nodes.close()
   server.close()

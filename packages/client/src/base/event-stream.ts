@@ -5,18 +5,16 @@
 // caller then gets `missed`, whose data is `{}`.
 
 import { createParser, type EventSourceMessage } from 'eventsource-parser'
-import { errorOf } from './errors.ts'
-import type { Node } from './node.ts'
-import { type Nodes, pause, type Request, type RetryOptions } from './nodes.ts'
+import { errorOf, ServiceError } from './errors.ts'
+import type { Node, Request } from './node.ts'
+import { type Nodes, pause, type RetryOptions } from './nodes.ts'
 
-export interface ServiceEvent<Data = Readonly<Record<string, unknown>>> {
+export interface ServiceEvent {
   readonly event: string
   /** The parsed JSON. */
-  readonly data: Data
+  readonly data: unknown
   /** The id that this event carries, if it has one. */
   readonly id: string | undefined
-  /** True for the first event of a stream. The previous event may have come from another node. */
-  readonly isFirst: boolean
   readonly node: Node
 }
 
@@ -28,27 +26,24 @@ export interface FollowOptions {
   readonly untilMs?: number
   /** Codes of rejections after which the other nodes are asked, besides `too-many-streams`. */
   readonly tryOthersOn?: readonly string[]
-  /** Called whenever a stream starts, before its first event. `url` is that of its node. */
-  onOpen?(url: string): void
 }
 
 /** Pause between two streams. It doubles, up to `most`, while the nodes report that they have no majority. */
 const retryMs = { first: 200, most: 1_000 }
 
 /**
- * Yields events until the signal fires.
+ * Yields events until the signal fires. Each stream starts with the event `open`.
  *
- * @param request the path of the stream, or a function that creates the request for each attempt to open one
+ * @param next creates the request for each attempt to open a stream
  * @throws {ServiceError} the service rejects the stream, no node responds at the start, or the client was closed
  * @throws the signal's reason
  */
-export async function* follow<Data = ServiceEvent['data']>(
+export async function* follow(
   nodes: Nodes,
-  request: string | (() => Request),
+  next: () => Request,
   signal: AbortSignal,
-  { untilMs, tryOthersOn = [], onOpen }: FollowOptions = {},
-): AsyncGenerator<ServiceEvent<Data>> {
-  const next = typeof request === 'string' ? (): Request => ({ method: 'GET', path: request }) : request
+  { untilMs, tryOthersOn = [] }: FollowOptions = {},
+): AsyncGenerator<ServiceEvent> {
   let retry: RetryOptions = { signal, ...(untilMs !== undefined && { untilMs }) }
   let pauseMs = retryMs.first
   for (let last: Node | undefined; ; ) {
@@ -57,28 +52,34 @@ export async function* follow<Data = ServiceEvent['data']>(
     if (stream === undefined) throw errorOf(response)
     last = node
     retry = { signal, untilMs: Number.POSITIVE_INFINITY }
-    onOpen?.(node.url)
     let [isFirst, hasMajority] = [true, true]
     for await (const { event = 'message', data, id } of parseEvents(stream)) {
       // This node has lost its majority. Another node may have one.
       hasMajority = event !== 'no-quorum'
       if (!hasMajority) break
-      yield { event, data: JSON.parse(data), id, isFirst, node }
-      isFirst = false
+      if (event === 'failed') throw failedStream(JSON.parse(data))
+      yield { event, data: JSON.parse(data), id, node }
+      isFirst = event === 'open'
     }
     signal.throwIfAborted()
     nodes.leave(node, 'its event stream has closed')
-    if (isFirst && hasMajority) yield { event: 'missed', data: {} as Data, id: undefined, isFirst, node }
+    if (isFirst && hasMajority) yield { event: 'missed', data: {}, id: undefined, node }
     if (hasMajority || !isFirst) pauseMs = retryMs.first
     await pause(pauseMs, signal)
     pauseMs = Math.min(2 * pauseMs, retryMs.most)
   }
 }
 
+function failedStream(data: unknown): ServiceError {
+  const { code, message, ...details } = Object(data) as Record<string, unknown>
+  return new ServiceError(String(code), String(message), { details })
+}
+
 /** Yields the events of one stream, until its connection closes for any reason. */
 async function* parseEvents(stream: AsyncIterable<Uint8Array>): AsyncGenerator<EventSourceMessage> {
   const decoder = new TextDecoder()
-  const events: EventSourceMessage[] = []
+  // A node sends something immediately. A caller that stops at `open` is thus within the loop, which closes the stream.
+  const events: EventSourceMessage[] = [{ event: 'open', data: '{}' }]
   const parser = createParser({ onEvent: (event) => events.push(event) })
   try {
     for await (const part of stream) {
@@ -88,4 +89,5 @@ async function* parseEvents(stream: AsyncIterable<Uint8Array>): AsyncGenerator<E
   } catch {
     // The connection has failed. The caller opens another stream, as after a regular end.
   }
+  yield* events
 }

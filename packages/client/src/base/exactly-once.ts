@@ -1,107 +1,121 @@
 // Sends a command so that the group applies it only once, although the client repeats it until a node responds. Each
-// command gets an idempotency key, and a deadline in cluster time. The group remembers the key until after the deadline,
-// and rejects copies that come later (R10.8 of docs/protocol.md).
+// command gets a client id with its next sequence number, and a deadline in cluster time (R10.12 of docs/protocol.md).
 
+import type { CallRequest } from './calls.ts'
 import { rejectField } from './encode.ts'
-import { errorOf, failureOf, hasResult, ServiceError } from './errors.ts'
-import type { NodeResponse } from './node.ts'
-import type { Nodes, Request, RetryOptions } from './nodes.ts'
+import { errorOf, failureOf, hasResult, resultOf, ServiceError } from './errors.ts'
+import type { NodeResponse, Request } from './node.ts'
+import type { Nodes, RetryOptions } from './nodes.ts'
 import { randomId } from './random-id.ts'
-import { prepareAdminCall } from './single-calls.ts'
 
 export interface OnceOptions {
   /** Aborts the attempts. The call then throws the signal's reason, and the command may still be applied. */
   readonly signal?: AbortSignal | undefined
   /**
    * Names the command, in 1 to 255 ASCII characters without spaces. A later call with this key gets the first outcome,
-   * even in another process, for as long as the group remembers the key: by default for an hour. Default: a random key,
-   * which protects only the attempts of this call.
+   * even in another process, for as long as the group remembers the key: by default for an hour. Default: a sequence
+   * number, which protects only the attempts of this call.
    */
   readonly idempotencyKey?: string | undefined
 }
 
 /**
  * Range of the time from a call to its deadline, in milliseconds. Each node is asked at least once, even by an impatient
- * client. The upper limit keeps the keys of a very patient client from filling its share of the group's memory.
+ * client. The upper limit keeps the ids of very patient clients from filling their share of the group's memory.
  */
 const commandTtlMs = { least: 10_000, most: 600_000 }
 
-/**
- * Sends a request until a response says what became of its command.
- *
- * @throws {ServiceError} `unavailable`: no node could respond; or a node has rejected the request, and the group may
- * have applied an earlier copy. The outcome is then `unknown`
- */
-export async function askOnce(
-  nodes: Nodes,
-  request: Request,
-  { signal, idempotencyKey }: OnceOptions = {},
-): Promise<NodeResponse> {
-  const retry = { signal, untilMs: performance.now() + (request.holdMs ?? 0) + nodes.deadlineMs }
-  if (idempotencyKey !== undefined) {
-    if (typeof idempotencyKey !== 'string' || !/^[!-~]{1,255}$/.test(idempotencyKey))
-      rejectField('idempotencyKey', 'have 1 to 255 ASCII characters without spaces', idempotencyKey)
-    // An earlier call may have sent this key. So only the group can tell that the command was not applied.
-    const { response } = await send(nodes, request, { 'idempotency-key': idempotencyKey }, retry).catch(
-      rethrowAs('unknown'),
-    )
-    return settle({ response, mayHaveApplied: true })
-  }
-  const sendAsNew = async (): Promise<Sent> => {
-    const aheadMs = await clusterTimeAheadMs(nodes, retry)
-    const leftMs = Math.min(
-      Math.max(retry.untilMs - performance.now(), (request.holdMs ?? 0) + commandTtlMs.least),
-      commandTtlMs.most,
-    )
-    const deadline = `${Math.ceil(performance.now() + aheadMs + leftMs)}`
-    return send(nodes, request, { 'idempotency-key': generateKey(), 'quorate-deadline': deadline }, retry)
-  }
-  const first = await sendAsNew()
-  if (!isLateAndUnapplied(first)) return settle(first)
-  // Cluster time has moved otherwise than this host's clock, for example while the host was suspended.
-  readings.delete(nodes)
-  return settle(await sendAsNew())
+/** A reading of the cluster time is used for this long, in milliseconds. */
+const readingMs = 60_000
+
+const timeRequest: Request = { method: 'POST', path: '/queries/admin/time', body: '', call: {}, stays: true }
+
+/** A client id, which has one open command at a time. */
+interface Slot {
+  readonly id: string
+  sequence: number
 }
 
-/** Like `askOnce`, for a command that does no harm if it is applied twice. */
-export const askRepeatedly = async (
-  nodes: Nodes,
-  request: Request,
-  { signal }: OnceOptions,
-): Promise<NodeResponse> => settle(await send(nodes, request, {}, { signal }))
+/** The commands of one client. */
+export class ExactlyOnce {
+  readonly #nodes: Nodes
+  /** The last one is used first, so that the group forgets those that the client no longer needs. */
+  readonly #freeSlots: Slot[] = []
+  /** Cluster time minus `performance.now()`. A wrong value is safe: the group then only rejects the command. */
+  #aheadMs = 0
+  #readAtMs = Number.NEGATIVE_INFINITY
 
-/** Keys start with the time. So the group adds them at the end of its sorted table, which is twice as fast. */
-const generateKey = (): string => Date.now().toString(36) + randomId()
-
-interface Sent {
-  readonly response: NodeResponse
-  /** Whether a node may have received an earlier copy of the request. */
-  readonly mayHaveApplied: boolean
-}
-
-async function send(
-  nodes: Nodes,
-  request: Request,
-  headers: Readonly<Record<string, string>>,
-  retry: RetryOptions,
-): Promise<Sent> {
-  let mayHaveApplied = false
-  const onNoResponse = (): void => {
-    mayHaveApplied = true
+  constructor(nodes: Nodes) {
+    this.#nodes = nodes
   }
-  const keyed = { ...request, headers: { ...request.headers, ...headers }, stays: true, onNoResponse }
-  const response = await nodes.ask(() => keyed, retry)
-  return { response, mayHaveApplied }
+
+  /**
+   * Sends a command until a response says what became of it.
+   *
+   * @param isIdempotent true if the command does no harm when it is applied twice. It then gets no number or key
+   * @throws {ServiceError} `unavailable`: no node could respond; or a node has rejected the request, and the group may
+   * have applied an earlier copy. The outcome is then `unknown`
+   */
+  async submit(request: CallRequest, options: OnceOptions, isIdempotent: boolean): Promise<NodeResponse> {
+    const nodes = this.#nodes
+    const { signal, idempotencyKey } = options
+    const retry = { signal, untilMs: performance.now() + (request.call.holdMs ?? 0) + nodes.deadlineMs }
+    let mayHaveApplied = false
+    request.stays = true
+    request.onNoResponse = () => {
+      mayHaveApplied = true
+    }
+    if (isIdempotent) return settle(await nodes.ask(request, retry), mayHaveApplied)
+    if (idempotencyKey !== undefined) {
+      request.call.key = checkKey(idempotencyKey)
+      // An earlier call may have sent this key. So only the group can tell that the command was not applied.
+      return settle(await nodes.ask(request, retry).catch(rethrowAs('unknown')), true)
+    }
+    for (let isFirst = true; ; isFirst = false) {
+      if (performance.now() - this.#readAtMs > readingMs) await this.#readTime(retry)
+      const slot = this.#number(request, retry.untilMs)
+      const response = await nodes.ask(request, retry)
+      // The slot of an abandoned call is never used again. Its next number could stop that call between two commands.
+      this.#freeSlots.push(slot)
+      if (!isFirst || !isLateAndUnapplied(response, mayHaveApplied)) return settle(response, mayHaveApplied)
+      // Cluster time has moved otherwise than this host's clock, for example while the host was suspended.
+      this.#readAtMs = Number.NEGATIVE_INFINITY
+      mayHaveApplied = false
+    }
+  }
+
+  #number({ call }: CallRequest, untilMs: number): Slot {
+    const slot = this.#freeSlots.pop() ?? { id: randomId(), sequence: 0 }
+    const nowMs = performance.now()
+    const leftMs = Math.max(untilMs - nowMs, (call.holdMs ?? 0) + commandTtlMs.least)
+    call.client = slot.id
+    call.sequence = ++slot.sequence
+    call.deadline = Math.ceil(nowMs + this.#aheadMs + Math.min(leftMs, commandTtlMs.most))
+    return slot
+  }
+
+  async #readTime(retry: RetryOptions): Promise<void> {
+    const response = await this.#nodes.ask(timeRequest, retry).catch(rethrowAs('unapplied'))
+    const { nowMs } = resultOf<{ readonly result: { readonly nowMs: number } }>(response).result
+    this.#readAtMs = performance.now()
+    this.#aheadMs = nowMs - this.#readAtMs
+  }
 }
 
-function isLateAndUnapplied({ response, mayHaveApplied }: Sent): boolean {
+const checkKey = (key: string): string =>
+  typeof key === 'string' && /^[!-~]{1,255}$/.test(key)
+    ? key
+    : rejectField('idempotencyKey', 'have 1 to 255 ASCII characters without spaces', key)
+
+/** @param mayHaveApplied whether a node may have received an earlier copy of the request */
+function isLateAndUnapplied(response: NodeResponse, mayHaveApplied: boolean): boolean {
   const failure = failureOf(response)
   const isLate = response.status === 410 && failure?.code === 'command-expired' && !failure['hasSubmitted']
   return isLate && (!mayHaveApplied || failure['outcome'] === 'unapplied')
 }
 
 /** A rejection without an outcome, such as `unauthorized`, says nothing about earlier copies. */
-function settle({ response, mayHaveApplied }: Sent): NodeResponse {
+function settle(response: NodeResponse, mayHaveApplied: boolean): NodeResponse {
   if (mayHaveApplied && !hasResult(response) && failureOf(response)?.['outcome'] === undefined)
     throw errorOf(response, true)
   return response
@@ -113,23 +127,3 @@ const rethrowAs =
     if (!(error instanceof ServiceError)) throw error
     throw new ServiceError(error.code, error.message, { outcome, cause: error.cause })
   }
-
-/** How far cluster time was ahead of `performance.now()`, and when. */
-const readings = new WeakMap<Nodes, { readonly aheadMs: number; readonly atMs: number }>()
-
-/** A reading is used for this long, in milliseconds. */
-const readingMs = 60_000
-
-/** Returns cluster time minus `performance.now()`. A wrong value is safe: the group then only rejects the command. */
-async function clusterTimeAheadMs(nodes: Nodes, retry: RetryOptions): Promise<number> {
-  const known = readings.get(nodes)
-  if (known !== undefined && performance.now() - known.atMs < readingMs) return known.aheadMs
-  const { request, read } = prepareAdminCall('queries', 'time', undefined)
-  const response = await nodes
-    .ask(() => ({ ...request, stays: true, batchable: true }), retry)
-    .catch(rethrowAs('unapplied'))
-  const atMs = performance.now()
-  const aheadMs = read(response).nowMs - atMs
-  readings.set(nodes, { aheadMs, atMs })
-  return aheadMs
-}

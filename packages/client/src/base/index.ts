@@ -3,19 +3,29 @@
 export { TransientMap } from '@quorate/lease/internal'
 export { describeApplication } from '#transport'
 export { connectAdmin, connectThrough } from '../connect.ts'
-export { batchLimits, type CallResponse } from './batches.ts'
 export { type InputOf, type ResultOf, ServiceCalls } from './calls.ts'
 export { orNull } from './conditions.ts'
 export { durationForm, formatDuration, formatElapsed, formatInterval, parseDuration } from './durations.ts'
 export { checkDuration, checkText, encodeJson } from './encode.ts'
 export { errorOf, failureOf, reasonOf, resultOf } from './errors.ts'
-export { type FollowOptions, follow, type ServiceEvent } from './event-stream.ts'
-export { askOnce, type OnceOptions } from './exactly-once.ts'
+export { backupType } from './http-channel.ts'
 export { parseJson } from './json.ts'
 export { askMajority } from './majority.ts'
+export {
+  type CallOptions,
+  type ClientHead,
+  formatMessage,
+  frameLimits,
+  holdMsMax,
+  messageSeparator,
+  type NodeHead,
+  parseMessage,
+  streamWindowBytes,
+  webSocketPath,
+} from './messages.ts'
 export { placeholder, protectNames } from './names.ts'
-export { backupType, Node, type NodeRequest, type NodeResponse } from './node.ts'
-export { longWaitMs, Nodes, pause, type Request, type RetryOptions } from './nodes.ts'
+export { Node, type NodeRequest, type NodeResponse, type Request } from './node.ts'
+export { longWaitMs, Nodes, pause, type RetryOptions } from './nodes.ts'
 export { randomId } from './random-id.ts'
 export { readAhead } from './read-ahead.ts'
 export { isRenewal } from './renewals.ts'

@@ -3,12 +3,24 @@
 
 import { Agent, type ClientRequest, type IncomingMessage, request } from 'node:http'
 import { Agent as TlsAgent, request as tlsRequest } from 'node:https'
+import { connect } from 'node:net'
 import { hostname as nameOfHost } from 'node:os'
 import { basename, isAbsolute } from 'node:path'
 import { urlToHttpOptions } from 'node:url'
+import type { ClientOptions, WebSocket } from 'ws'
 import { reasonOf } from './errors.ts'
+import { webSocketPath } from './messages.ts'
 import { createClientContext } from './system-trust.ts'
-import { NoResponse, type Reply, type Transport, type TransportOptions } from './transport.ts'
+import {
+  describeClose,
+  type Exchange,
+  NoResponse,
+  type Reply,
+  type TlsOptions,
+  type Transport,
+  type WebSocketConnection,
+  type WebSocketListener,
+} from './transport.ts'
 
 /**
  * Idle connections are closed after this time, in milliseconds. If the server announces a shorter time, Node.js closes
@@ -34,16 +46,15 @@ function findScript(): string {
 }
 
 /** @throws {TypeError} `url` is not a URL, `ca` has no certificate, or `cert` and `key` do not belong together */
-export function openTransport(url: string, tls: TransportOptions): Transport {
+export function openTransport(url: string, tls: TlsOptions): Transport {
   const { protocol, hostname, port, path: root } = urlToHttpOptions(new URL(url))
   const isSecure = protocol === 'https:'
   const isFile = protocol === 'unix:'
   const place = isFile ? { socketPath: decodeURIComponent(`${root}`) } : { hostname, port }
   const prefix = isFile ? '' : `${root}`.replace(/\/$/, '')
   const options = { keepAlive: true, scheduling: 'lifo', timeout: idleMs } as const
-  const agent = isSecure
-    ? new TlsAgent({ ...options, secureContext: createClientContext(tls) })
-    : new Agent(options)
+  const secure = isSecure && { secureContext: createClientContext(tls) }
+  const agent = secure ? new TlsAgent({ ...options, ...secure }) : new Agent(options)
   return {
     send({ method, path, headers, body }) {
       const sent = (isSecure ? tlsRequest : request)({
@@ -53,16 +64,53 @@ export function openTransport(url: string, tls: TransportOptions): Transport {
         path: prefix + path,
         headers,
       })
-      const reply = awaitReply(sent, isSecure ? 'secureConnect' : 'connect')
+      const exchange = followRequest(sent, isSecure ? 'secureConnect' : 'connect')
       sent.end(body)
-      return { reply, abort: (reason) => void sent.destroy(reason) }
+      return exchange
+    },
+    openWebSocket(listener) {
+      const { socketPath } = place
+      const origin = `${isSecure ? 'wss' : 'ws'}://${isFile ? 'localhost' : new URL(url).host}`
+      const way = socketPath === undefined ? secure || {} : { createConnection: () => connect(socketPath) }
+      return openWebSocket(origin + prefix + webSocketPath, way as ClientOptions, listener)
     },
     close: () => agent.destroy(),
   }
 }
 
-/** @param connect the socket's event after which a request can be sent */
-function awaitReply(sent: ClientRequest, connect: 'connect' | 'secureConnect'): Promise<Reply | NoResponse> {
+function openWebSocket(
+  url: string,
+  way: ClientOptions,
+  { received, closed }: WebSocketListener,
+): WebSocketConnection {
+  let socket: WebSocket | undefined
+  let isClosed = false
+  const open = async (): Promise<void> => {
+    // A process that uses only HTTP does not pay for loading the library.
+    const { WebSocket } = await import('ws')
+    if (isClosed) return
+    socket = new WebSocket(url, {
+      ...way,
+      perMessageDeflate: false,
+      finishRequest: (sent) => void sent.on('socket', (each) => each.unref()).end(),
+    })
+    socket.on('message', (frame) => received(frame.toString()))
+    socket.on('error', (error) => closed(reasonOf(error)))
+    socket.on('close', (code, reason) => closed(describeClose(code, `${reason}`)))
+  }
+  open().catch((error) => closed(reasonOf(error)))
+  return {
+    send: (frame) => socket?.send(frame),
+    close() {
+      isClosed = true
+      // The closing handshake would keep the process alive if the node hangs.
+      socket?.terminate()
+    },
+  }
+}
+
+/** @param ready the socket's event after which a request can be sent */
+function followRequest(sent: ClientRequest, ready: 'connect' | 'secureConnect'): Exchange {
   let isAccepted = false
   let isConnected = false
   sent.on('socket', (socket) => {
@@ -70,7 +118,7 @@ function awaitReply(sent: ClientRequest, connect: 'connect' | 'secureConnect'): 
       isConnected = true
     }
     if (sent.reusedSocket) return connected()
-    socket.once(connect, connected)
+    socket.once(ready, connected)
     socket.once('connect', () => {
       isAccepted = true
     })
@@ -78,7 +126,7 @@ function awaitReply(sent: ClientRequest, connect: 'connect' | 'secureConnect'): 
     // would end the process.
     socket.on('error', () => {})
   })
-  return new Promise((resolve) => {
+  const reply = new Promise<Reply | NoResponse>((resolve) => {
     sent.on('error', (error: NodeJS.ErrnoException) =>
       resolve(
         new NoResponse(
@@ -98,6 +146,7 @@ function awaitReply(sent: ClientRequest, connect: 'connect' | 'secureConnect'): 
       }),
     )
   })
+  return { reply, isSent: () => isConnected, abort: (reason) => void sent.destroy(reason) }
 }
 
 function readText(response: IncomingMessage, onPart: () => void): Promise<string> {

@@ -1,31 +1,21 @@
-// Talks to one node of the service over HTTP. An attempt ends with a response, or with `NoResponse`.
+// Talks to one node of the service. Calls share a WebSocket. Other requests use HTTP, and so do calls if a proxy rejects
+// the upgrade. An attempt ends with a response, or with `NoResponse`.
 
-import { allowManyListeners } from '@quorate/lease/internal'
+import { TransientMap } from '@quorate/lease/internal'
 import { openTransport } from '#transport'
-import { Batches } from './batches.ts'
-import { checkDuration, encodeJson } from './encode.ts'
-import { parseJson } from './json.ts'
-import { protectNames } from './names.ts'
-import {
-  type Exchange,
-  type Message,
-  NoResponse,
-  type Reply,
-  type Transport,
-  type TransportOptions,
-} from './transport.ts'
+import { Attempt, type Attempts, Silence, type Timeouts } from './attempt.ts'
+import { type CredentialOptions, Credentials } from './credentials.ts'
+import { HttpChannel, isUnavailable } from './http-channel.ts'
+import type { CallOptions } from './messages.ts'
+import { NoResponse, type TlsOptions } from './transport.ts'
+import { fitsFrame, WebSocketChannel, type WebSocketOwner } from './web-socket-channel.ts'
 
-export interface NodeOptions extends TransportOptions {
-  /** Access token, sent with each request. */
-  readonly token?: string | undefined
-  /**
-   * How long an event stream or a backup may be silent before it is given up, in milliseconds. Default: 15,000, which is three
-   * times the service's heartbeat interval.
-   */
-  readonly silenceMs?: number
+export interface NodeOptions extends CredentialOptions {
+  /** False: each call is an HTTP request. This saves the handshake in a process that makes few calls. Default: true. */
+  readonly webSocket?: boolean | undefined
 }
 
-export interface NodeRequest {
+export interface Request {
   readonly method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'
   /** Path with its query. Encode the names in it with `encodeURIComponent`. */
   readonly path: string
@@ -33,12 +23,20 @@ export interface NodeRequest {
   readonly headers?: Readonly<Record<string, string>> | undefined
   /** Bytes and strings are sent as they are, and other objects as JSON. `headers` may have another `content-type`. */
   readonly body?: object | string | undefined
+  /** Marks the call of an operation, which has its JSON as a string, and neither a query nor headers. */
+  readonly call?: CallOptions | undefined
+  /** Replaces the client's `responseTimeoutMs`. */
+  responseTimeoutMs?: number | undefined
+  /** Whether the attempt continues when the client switches to another node. */
+  stays?: boolean | undefined
+  /** Called after an attempt without a response, if the node may have applied the request or may still apply it. */
+  onNoResponse?: (() => void) | undefined
+}
+
+/** The argument of `Node.attempt`. */
+export interface NodeRequest extends Request {
   /** How long to wait for the response, and then for each further part of it, in milliseconds. */
   readonly responseTimeoutMs: number
-  /** Whether the attempt continues when the client switches to another node. */
-  readonly stays?: boolean | undefined
-  /** Whether it may share a request with others. Only commands and queries can. */
-  readonly batchable?: boolean | undefined
   readonly signal?: AbortSignal | undefined
 }
 
@@ -47,147 +45,164 @@ export interface NodeResponse {
   readonly status: number
   /** The parsed JSON, or `null` if there is none. For plain text, the text. */
   readonly body: unknown
-  /** The bytes of an event stream or a backup. Reading them throws if the connection fails or falls silent. */
+  /** The bytes of an event stream or a backup. They end early, or throw, if the connection fails or falls silent. */
   readonly stream?: AsyncIterable<Uint8Array>
 }
 
-/** Longest time to wait for a node. Timers fire immediately if they are set to more than 24 days. */
-export const dayMs = 86_400_000
+/** Three times the interval of a stream's heartbeats. */
+export const defaultSilenceMs = 15_000
 
-/** Content type of the response to `GET /backup`. */
-export const backupType = 'application/vnd.quorate.backup'
+/** While calls use HTTP, the client tries to open a WebSocket at this interval, in milliseconds. */
+const upgradeRetryMs = 60_000
 
 export class Node {
   readonly url: string
-  readonly #transport: Transport
-  readonly #batches: Batches
-  readonly #headers: Readonly<Record<string, string>>
-  readonly #silenceMs: number
-  readonly #open = new Set<OpenAttempt>()
+  readonly #credentials: Credentials
+  readonly #attempts: Attempts = new TransientMap()
+  readonly #owner: WebSocketOwner
+  #tls: TlsOptions
+  #http: HttpChannel
+  #webSocket: WebSocketChannel | null = null
+  /** `null` while calls use the WebSocket. Otherwise, the time of the next attempt to open one. */
+  #upgradeAtMs: number | null
 
   /**
    * @param url `http://10.0.0.1:8090`, or `unix:/run/quorate/operator` for the operator's socket on this host
    * @throws {TypeError} `url` is not a URL, `ca` has no certificate, or `cert` and `key` do not belong together
-   * @throws {ServiceError} `bad-request`: `silenceMs` is out of range
    */
-  constructor(url: string, { token, ca, cert, key, silenceMs = 15_000 }: NodeOptions = {}) {
-    checkDuration('silenceMs', silenceMs, 1, dayMs)
+  constructor(url: string, options: NodeOptions = {}, credentials: Credentials = new Credentials(options)) {
     this.url = url
-    this.#transport = openTransport(url, { ca, cert, key })
-    this.#silenceMs = silenceMs
-    this.#headers = token === undefined ? {} : { authorization: `Bearer ${token}` }
-    this.#batches = new Batches(this.#transport, this.#headers)
+    this.#credentials = credentials
+    this.#upgradeAtMs = options.webSocket === false ? Number.POSITIVE_INFINITY : null
+    this.#owner = {
+      node: this,
+      finish: (attempt, outcome) => this.#finish(attempt, outcome),
+      doubted: (channel) => void this.#fallBack(channel),
+      opened: () => {
+        this.#upgradeAtMs = null
+      },
+    }
+    this.#tls = credentials.tls
+    this.#http = new HttpChannel(openTransport(url, this.#tls), this.#owner)
   }
 
-  async attempt(attempt: NodeRequest): Promise<NodeResponse | NoResponse> {
-    const wait = (): void => open.wait(attempt.responseTimeoutMs)
-    const exchange = attempt.batchable
-      ? this.#batches.send(encode(attempt, {}), wait)
-      : this.#transport.send(encode(attempt, this.#headers))
-    const open = new OpenAttempt(exchange, attempt, this.#open)
-    wait()
-    const reply = await open.reply
-    if (reply instanceof NoResponse) {
-      open.forget()
-      return reply
-    }
-    const { status, type } = reply
-    if (type === backupType || type.startsWith('text/event-stream')) {
-      open.wait(this.#silenceMs)
-      return { node: this, status, body: null, stream: this.#read(reply, open) }
-    }
-    try {
-      const text = await reply.readText(wait)
-      // After an abort, the text may be incomplete.
-      if (open.reason !== null) return new NoResponse(open.reason.message, true)
-      return { node: this, status, body: type.startsWith('text/plain') ? text : parseJson(text) }
-    } catch (error) {
-      return new NoResponse((open.reason ?? (error as Error)).message, true)
-    } finally {
-      open.forget()
-    }
+  /** Makes one attempt with a fixed timeout. */
+  async attempt(request: NodeRequest, silenceMs = defaultSilenceMs): Promise<NodeResponse | NoResponse> {
+    const { responseTimeoutMs, signal } = request
+    const outcome = await this.send(
+      request,
+      { responseTimeoutMs, limitMs: responseTimeoutMs, silenceMs },
+      signal,
+    )
+    if (outcome instanceof Silence) outcome.attempt.abort(outcome.message)
+    return outcome
+  }
+
+  /** Like `attempt`. If the outcome is `Silence`, the caller must abort its attempt some time. */
+  send(
+    request: Request,
+    timeouts: Timeouts,
+    signal: AbortSignal | undefined,
+  ): Promise<NodeResponse | NoResponse> {
+    const attempt = new Attempt(request, timeouts, signal, this.#attempts)
+    this.#dispatch(attempt)
+    return attempt.outcome
+  }
+
+  /** Lets later calls use a new connection. Open calls and streams continue. */
+  reconnect(): void {
+    this.#webSocket?.retire()
   }
 
   /** Aborts all attempts, except those with `stays`. */
   abortAttempts(): void {
-    for (const open of this.#open) if (!open.stays) open.abort('another request to this node has failed')
+    for (const attempt of this.#attempts.keys())
+      if (!attempt.request.stays) attempt.abort('another request to this node has failed')
   }
 
   close(): void {
-    for (const open of this.#open) open.abort('the client was closed')
-    this.#transport.close()
+    for (const attempt of this.#attempts.keys()) attempt.abort('the client was closed')
+    this.#closeChannels()
   }
 
-  async *#read({ parts }: Reply, open: OpenAttempt): AsyncGenerator<Uint8Array> {
+  #closeChannels(): void {
+    this.reconnect()
+    this.#http.retire()
+    this.#http.transport.close()
+  }
+
+  #dispatch(attempt: Attempt): void {
+    const { token, tls } = this.#credentials
+    if (token === null) return void this.#awaitToken(attempt)
+    attempt.token = token
+    attempt.tls = tls
     try {
-      for await (const part of parts) {
-        // The time that the caller takes does not count as silence of the node.
-        open.stopWaiting()
-        yield part
-        open.wait(this.#silenceMs)
-      }
-    } finally {
-      open.abort('the stream is no longer read')
+      if (tls !== this.#tls) this.#switchTls(tls)
+      const channel = fitsFrame(attempt.request) ? this.#chooseChannel() : this.#http
+      channel.send(attempt)
+    } catch (error) {
+      attempt.settle(Promise.reject(error))
     }
   }
-}
 
-function encode({ method, path, headers, body }: NodeRequest, shared: Message['headers']): Message {
-  const isRaw = typeof body === 'string' || body instanceof Uint8Array
-  const rawType = typeof body === 'string' ? 'text/plain' : 'application/octet-stream'
-  const type = body !== undefined && { 'content-type': isRaw ? rawType : 'application/json' }
-  return {
-    method,
-    path: protectNames(path),
-    headers: { ...shared, ...type, ...headers },
-    body: isRaw || body === undefined ? body : encodeJson(body),
-  }
-}
-
-/** An attempt in flight, with its timer and its listener. */
-class OpenAttempt {
-  readonly reply: Exchange['reply']
-  readonly stays: boolean
-  /** The reason why this client has aborted the attempt; `null` unless it has. */
-  reason: Error | null = null
-  readonly #exchange: Exchange
-  readonly #signal: AbortSignal | undefined
-  readonly #all: Set<OpenAttempt>
-  #timer: ReturnType<typeof setTimeout> | undefined
-
-  /** @param all contains this attempt until it has ended */
-  constructor(exchange: Exchange, { stays = false, signal }: NodeRequest, all: Set<OpenAttempt>) {
-    this.reply = exchange.reply
-    this.stays = stays
-    this.#exchange = exchange
-    this.#signal = signal
-    this.#all = all.add(this)
-    if (signal !== undefined) allowManyListeners(signal)
-    signal?.addEventListener('abort', this.#onSignal)
+  async #awaitToken(attempt: Attempt): Promise<void> {
+    attempt.flight = null
+    try {
+      await this.#credentials.fetchToken()
+    } catch (error) {
+      return attempt.settle(new NoResponse(`the token function has failed: ${error}`, false))
+    }
+    if (this.#attempts.get(attempt)) this.#dispatch(attempt)
   }
 
-  /** Aborts the attempt after `ms`, unless this is called again before. */
-  wait(ms: number): void {
-    this.stopWaiting()
-    if (this.reason === null) this.#timer = setTimeout(() => this.abort(`no response in ${ms} ms`), ms)
+  #switchTls(tls: TlsOptions): void {
+    const transport = openTransport(this.url, tls)
+    this.#closeChannels()
+    this.#tls = tls
+    this.#http = new HttpChannel(transport, this.#owner)
   }
 
-  stopWaiting(): void {
-    clearTimeout(this.#timer)
+  #chooseChannel(): WebSocketChannel | HttpChannel {
+    if (this.#upgradeAtMs === null)
+      return this.#webSocket?.isRetired === false ? this.#webSocket : this.#upgrade()
+    if (performance.now() >= this.#upgradeAtMs) {
+      this.#upgradeAtMs = performance.now() + upgradeRetryMs
+      this.#upgrade()
+    }
+    return this.#http
   }
 
-  abort(message: string): void {
-    this.reason ??= new Error(message)
-    this.forget()
-    this.#exchange.abort(this.reason)
+  #upgrade(): WebSocketChannel {
+    this.reconnect()
+    this.#webSocket = new WebSocketChannel(this.#http.transport, this.#owner)
+    return this.#webSocket
   }
 
-  /** Frees the timer and the listener of an attempt that has ended. */
-  forget(): void {
-    this.stopWaiting()
-    this.#signal?.removeEventListener('abort', this.#onSignal)
-    this.#all.delete(this)
+  /** Browsers do not tell why a handshake has failed. An HTTP request shows whether only the upgrade is the problem. */
+  async #fallBack(channel: WebSocketChannel): Promise<void> {
+    const probed = await this.#http.probe()
+    if (channel.hasOpened) return
+    if (probed instanceof NoResponse || isUnavailable(probed)) channel.retire()
+    else if (channel === this.#webSocket) this.#upgradeAtMs = performance.now() + upgradeRetryMs
+    for (const attempt of channel.takeUnsent())
+      if (probed instanceof NoResponse)
+        this.#finish(attempt, new NoResponse(probed.message, false, probed.isRefused, probed.isAccepted))
+      else this.#http.send(attempt)
   }
 
-  readonly #onSignal = (): void => this.abort('the request was aborted')
+  /** If a request has failed because of the credentials, sends it once more with new ones. */
+  #finish(attempt: Attempt, outcome: NodeResponse | NoResponse): void {
+    const isDenied = outcome instanceof NoResponse ? !outcome.mayHaveApplied : outcome.status === 401
+    if (!isDenied || !attempt.mayResend) return void attempt.settle(outcome)
+    const credentials = this.#credentials
+    attempt.mayResend = false
+    try {
+      credentials.reloadTls()
+    } catch (error) {
+      return void attempt.settle(Promise.reject(error))
+    }
+    const hasNewToken = !(outcome instanceof NoResponse) && credentials.dropToken(attempt.token)
+    if (hasNewToken || credentials.tls !== attempt.tls) this.#dispatch(attempt)
+    else attempt.settle(outcome)
+  }
 }

@@ -125,18 +125,19 @@ test("only a node's own 503 proves that a request was not applied", async () => 
 })
 
 test('a client retries with new credentials, and gives up if there are none', async () => {
-  let [valid, inFile] = ['new', 'new']
+  let [valid, inFile] = ['old', 'old']
   const server = createServer(({ headers }, response) =>
     response.writeHead(headers.authorization === `Bearer ${valid}` ? 200 : 401).end('{}'),
   )
   const options = {
-    token: 'old',
-    reload: () => ({ token: inFile }),
+    token: () => inFile,
     responseTimeoutMs: 60_000,
     deadlineMs: 0,
   }
   const nodes = new Nodes([await listen(server)], options)
   const ask = async (): Promise<number> => (await nodes.ask(() => ({ method: 'GET', path: '/' }))).status
+  is(await ask(), 200)
+  ;[valid, inFile] = ['new', 'new']
   is(await ask(), 200)
   ;[valid, inFile] = ['newer', 'wrong']
   is(await ask(), 401)

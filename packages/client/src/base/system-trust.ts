@@ -11,7 +11,7 @@ import {
   type SecureContextOptions,
 } from 'node:tls'
 import { reasonOf } from './errors.ts'
-import type { TransportOptions } from './transport.ts'
+import type { TlsOptions } from './transport.ts'
 
 /** Where Debian, Red Hat, SUSE and Alpine keep their certificates. */
 const usualFiles = [
@@ -50,7 +50,7 @@ export function systemTrust(): SecureContext {
  *
  * @throws {TypeError} `ca` has no certificate, or `cert` and `key` do not belong together
  */
-export function createClientContext({ ca, cert, key }: TransportOptions): SecureContext {
+export function createClientContext({ ca, cert, key }: TlsOptions): SecureContext {
   const trusted = ca === undefined ? undefined : Buffer.from(ca).toString()
   // Node.js would ignore such a value. If it is empty, the client would trust all public CAs instead.
   if (trusted?.search(certificate) === -1)

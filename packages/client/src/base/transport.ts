@@ -1,7 +1,7 @@
-// The only part of a client that differs between Node.js and browsers: how one request gets to a node. The import
-// `#transport` leads to node-transport.ts or fetch-transport.ts, by the conditions in package.json.
+// The only part of a client that differs between Node.js and browsers: how bytes get to a node. The import
+// `#transport` leads to node-transport.ts or browser-transport.ts, by the conditions in package.json.
 
-export interface TransportOptions {
+export interface TlsOptions {
   /** Certificates of the CAs of the nodes, in PEM. Default: those that the system trusts. Browsers ignore it. */
   readonly ca?: string | Uint8Array | undefined
   /** Client certificate in PEM, which proves who the client is. It needs `key`. Browsers ignore both. */
@@ -13,9 +13,27 @@ export interface TransportOptions {
 /** The connections to one node. */
 export interface Transport {
   send(message: Message): Exchange
-  /** Closes idle connections. */
+  /** Starts the handshake of a WebSocket. It does not keep the process alive. */
+  openWebSocket(listener: WebSocketListener): WebSocketConnection
+  /** Closes the connections of HTTP. */
   close(): void
 }
+
+export interface WebSocketListener {
+  received(frame: string): void
+  /** Also called if the handshake fails. */
+  closed(reason: string): void
+}
+
+export interface WebSocketConnection {
+  /** Call this only after a frame was received. It has no effect once the connection has closed. */
+  send(frame: string): void
+  close(): void
+}
+
+/** Describes the end of a WebSocket by its close frame (RFC 6455, section 7.4). */
+export const describeClose = (code: number, reason: string): string =>
+  `the connection has closed (${reason || `code ${code}`})`
 
 export interface Message {
   readonly method: string
@@ -29,6 +47,8 @@ export interface Message {
 export interface Exchange {
   /** Resolves when the response starts, or the request fails. */
   readonly reply: Promise<Reply | NoResponse>
+  /** Returns whether the node may have received the request. */
+  isSent(): boolean
   /** Aborts the request, and the reading of its reply. */
   abort(reason: Error): void
 }

@@ -34,6 +34,7 @@ async function perform({ greet, respond, stop, responseTimeoutMs = 2_000 }: Run)
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const nodes = new Nodes([`http://127.0.0.1:${(server.address() as AddressInfo).port}`], {
     responseTimeoutMs,
+    webSocket: false,
   })
   await performWork(new ServiceCalls(nodes, 'jobs'), { greet }, stop.signal)
   nodes.close()

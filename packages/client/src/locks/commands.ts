@@ -5,8 +5,15 @@
 
 import type { RenewableLease } from '@quorate/lease'
 import { allowManyListeners } from '@quorate/lease/internal'
-import { type InputOf, type ResultOf, type ServiceCalls, ServiceRejection } from '../base/calls.ts'
-import { pause, type Request, type RetryOptions } from '../base/nodes.ts'
+import {
+  type HoldOptions,
+  type InputOf,
+  type ResultOf,
+  type ServiceCalls,
+  ServiceRejection,
+} from '../base/calls.ts'
+import type { Request } from '../base/node.ts'
+import { pause, type RetryOptions } from '../base/nodes.ts'
 import type { LocksOperations, RequestStatus } from '../types.ts'
 
 export type LockCalls = ServiceCalls<LocksOperations>
@@ -46,7 +53,7 @@ export class Commands {
   async send<Name extends 'acquire' | 'release' | 'proclaim' | 'setValue'>(
     name: Name,
     fields: () => Omit<InputOf<All[Name]>, 'session' | 'generation'>,
-    { holdMs = 0, ...retry }: RetryOptions & Pick<Request, 'holdMs'> = this.retryOptions(),
+    retry: RetryOptions & HoldOptions = this.retryOptions(),
   ): Promise<ResultOf<All[Name]>> {
     const { calls, session } = this
     const next = (): Request => {
@@ -54,8 +61,10 @@ export class Commands {
       const onNoResponse = (): void => {
         if (this.#generation === generation) this.#generation += 1
       }
-      const input = { ...fields(), session, generation } as InputOf<All[Name]>
-      return { ...calls.request('commands', name, input), holdMs, batchable: holdMs === 0, onNoResponse }
+      const input = { session, generation, ...fields() } as InputOf<All[Name]>
+      const request = calls.request('commands', name, input, retry.holdMs)
+      request.onNoResponse = onNoResponse
+      return request
     }
     for (;;)
       try {
@@ -67,10 +76,7 @@ export class Commands {
   }
 
   /** Returns what became of a lock request. */
-  status(
-    id: string,
-    options: RetryOptions & Pick<Request, 'holdMs'> = this.retryOptions(),
-  ): Promise<RequestStatus> {
+  status(id: string, options: RetryOptions & HoldOptions = this.retryOptions()): Promise<RequestStatus> {
     return this.calls.query('request', { session: this.session, id }, options).catch((error) => {
       throw this.#noteEnd(error)
     })

@@ -54,8 +54,10 @@ export class KeepAlive {
         this.#confirm(node, sentAtMs),
         pause(responseTimeoutMs, signal),
       ])
-      if (isConfirmed === undefined && !signal.aborted)
+      if (isConfirmed === undefined && !signal.aborted) {
+        node.reconnect()
         nodes.leave(node, `no response in ${Math.round(responseTimeoutMs)} ms`)
+      }
       await pause(renewalDelayMs(sentAtMs, this.#safeMs, isConfirmed === true), signal)
     }
   }

@@ -35,7 +35,9 @@ async function stage(responses: { a: Responder[]; b: Responder[] }) {
   const start = async (name: 'a' | 'b'): Promise<string> => {
     const left = responses[name]
     const server = createServer(({ url, headers }, response) => {
-      if ('idempotency-key' in headers) keys.push(headers['idempotency-key'])
+      if (url === '/websocket') return void response.writeHead(404).end()
+      if ('quorate-client' in headers)
+        keys.push(`${headers['quorate-client']} ${headers['quorate-sequence']}`)
       asked.push(`${name}${url}`)
       const respond = left.length > 1 ? left.shift() : left[0]
       respond?.(response)
@@ -93,7 +95,7 @@ test('if a node is dead or has no majority, a read and all later requests go to 
 
 const time = ok({ nowMs: 0 })
 
-test('a command without an answer is sent to the next node, with the same idempotency key', async () => {
+test('a command without an answer is sent to the next node, with the same sequence number', async () => {
   for (const failing of [dead, refuse(503, 'no-quorum'), refuse(504, 'deadline-exceeded')]) {
     const { requests, keys } = await stage({ a: [time, failing], b: [ok({ version: 2 })] })
     equal(await put(requests), { version: 2 })

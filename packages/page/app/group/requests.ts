@@ -10,7 +10,7 @@ import {
   type StoreOperations,
   type StreamOptions,
 } from '@quorate/client'
-import { askMajority, connectAdmin, connectThrough, Nodes, pause } from '@quorate/client/base'
+import { askMajority, connectAdmin, connectThrough, Node, Nodes, pause } from '@quorate/client/base'
 
 const openClients = (nodes: Nodes) => ({
   admin: connectAdmin(nodes),
@@ -71,6 +71,8 @@ export class Requests {
   #others: readonly string[] = []
   #streams = new AbortController()
   #isSearching = false
+  /** The connection to each node, by URL. All calls and streams share it. */
+  readonly #nodes = new Map<string, Node>()
 
   constructor(url: string, token: string | null) {
     this.url = signal(url)
@@ -105,6 +107,8 @@ export class Requests {
   /** Sends this token with all further requests, and restarts all streams with it. */
   authenticate(token: string): void {
     this.token.value = token
+    for (const node of this.#nodes.values()) node.reconnect()
+    this.#nodes.clear()
     this.#restartStreams()
   }
 
@@ -215,17 +219,25 @@ export class Requests {
     return [...new Set([this.url.peek(), ...this.#others])]
   }
 
-  /** In a browser, this costs nothing and needs no `close`: the browser owns the connections. */
+  #findNode(url: string): Node {
+    const node = this.#nodes.get(url) ?? new Node(url, { token: this.token.peek() ?? undefined })
+    this.#nodes.set(url, node)
+    return node
+  }
+
+  /** The result needs no `close`, because it owns no connection. */
   #openNodes(
     options: { readonly silenceMs?: number; readonly deadlineMs?: number } = {},
     urls = this.#urls(),
   ): Nodes {
-    return new Nodes(urls, {
-      token: this.token.peek() ?? undefined,
-      responseTimeoutMs,
-      deadlineMs: 0,
-      ...options,
-    })
+    return new Nodes(
+      urls.map((url) => this.#findNode(url)),
+      {
+        responseTimeoutMs,
+        deadlineMs: 0,
+        ...options,
+      },
+    )
   }
 }
 

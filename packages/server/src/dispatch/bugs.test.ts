@@ -8,6 +8,7 @@ import { pino } from 'pino'
 import { test } from 'uvu'
 import { equal, is, match, not } from 'uvu/assert'
 import { z } from 'zod'
+import { encodeFrame, handshake } from '../../../../test/support/raw-socket.ts'
 import { patientLimits } from '../counter.test-support.ts'
 import { DevGroup } from '../node/dev-group.ts'
 import { defineService } from '../service/define-service.ts'
@@ -97,16 +98,12 @@ test('a client that hangs up causes no error in the log', async () => {
   )
   const post = (path: string, body: string, length = body.length): string =>
     `POST ${path} HTTP/1.1\r\nhost: localhost\r\ncontent-type: application/json\r\ncontent-length: ${length}\r\n\r\n${body}`
-  const batch = JSON.stringify({
-    calls: [
-      { method: 'POST', path: '/commands/set', body: '"a"', headers: { 'content-type': 'application/json' } },
-    ],
-  })
+  const calls = encodeFrame('["call",1,"/commands/set"]\n"a"\x1e["call",2,"/watches/rows"]')
   const requests = [
     post('/commands/set', '"a', 100),
     post('/commands/set', '"a"'),
     post('/watches/rows', ''),
-    post('/batch', batch),
+    handshake + calls.toString('latin1'),
     'GET /openapi.json HTTP/1.1\r\nhost: localhost\r\n\r\n',
   ]
   for (const request of requests)
@@ -114,7 +111,7 @@ test('a client that hangs up causes no error in the log', async () => {
       for (const waitsForData of request.endsWith('"a') ? [false] : [false, true]) {
         const socket = connectTcp(Number(new URL(group.url(1)).port), '127.0.0.1')
         await once(socket, 'connect')
-        await new Promise((written) => socket.write(request, written))
+        await new Promise((written) => socket.write(request, 'latin1', written))
         if (waitsForData) await once(socket, 'data')
         socket[hangUp]()
         await replica.submit.set('a')

@@ -142,11 +142,14 @@ export class CommandCall extends ReadCall implements Call {
   #submissions = 0
   /** Number of commands that were applied, or still may be. */
   #effective = 0
+  /** Number of these that came too late, so that only an earlier copy of them can have been applied. */
+  #forgotten = 0
 
   /** @param checked `null` in a hand-written route */
   constructor(instance: Instance, request: CallRequest, checked: CheckedCall | null) {
     super(instance, request, checked?.name ?? 'routes')
-    this.idempotencyKey = request.idempotency?.key
+    const given = request.idempotency
+    this.idempotencyKey = given?.sequence === undefined ? given?.key : `${given.sequence}${given.key}`
     this.#statuses = instance.version.statuses
     this.#checked = checked
     this.#idempotency = checked?.operation.idempotent ? undefined : request.idempotency
@@ -162,6 +165,7 @@ export class CommandCall extends ReadCall implements Call {
       statuses: this.#statuses,
       hasKey: this.idempotencyKey !== undefined,
       isRemembered: this.#idempotency !== undefined && this.#submissions > 0,
+      isOnlyLate: this.#forgotten === this.#effective,
       mayHaveApplied: this.#effective > 0,
     }
   }
@@ -183,6 +187,7 @@ export class CommandCall extends ReadCall implements Call {
     const idempotency = this.#idempotency && {
       client: this.identity.name,
       key: deriveKey(this.#idempotency.key, position),
+      sequence: this.#idempotency.sequence,
       notAfterMs: this.#idempotency.notAfterMs,
       // The request as the client sent it: a schema or the code may add another random value to each copy.
       fingerprint: checked === null ? undefined : [checked.name, name, checked.input.given],
@@ -197,6 +202,7 @@ export class CommandCall extends ReadCall implements Call {
       return await submit(input)
     } catch (error) {
       if (!(error instanceof QuorateError) || error.outcome !== 'unknown') this.#effective -= 1
+      else if (error.code === 'CommandExpired') this.#forgotten += 1
       throw error
     }
   }
@@ -242,6 +248,6 @@ export class CommandCall extends ReadCall implements Call {
   }
 }
 
-/** Each command of a call has its own key. The keys of clients have no spaces, so they cannot be the same. */
+/** Each command of a call has its own key. No key of a client has a space after a digit, so they cannot be the same. */
 const deriveKey = (key: string, position: number): string =>
   position === 0 ? key : `${position} ${hash('sha256', key, 'base64url')}`

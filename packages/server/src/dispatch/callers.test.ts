@@ -5,6 +5,7 @@ import { defineMachine, Rejection } from '@quorate/core'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
 import { z } from 'zod'
+import { RawSocket } from '../../../../test/support/raw-socket.ts'
 import { patientLimits } from '../counter.test-support.ts'
 import { DevGroup } from '../node/dev-group.ts'
 import { defineService } from '../service/define-service.ts'
@@ -83,23 +84,22 @@ test('reducers, queries and watches get the caller, and a user shares nothing wi
   equal((await group.node(2).replica.submit.who(0)).caller, null)
 })
 
-test('a user reaches no route outside of the definition, neither alone nor in a batch', async ({ group }) => {
+test('a user reaches no route outside of the definition, through any adapter', async ({ group }) => {
   const { app } = group.node(1)
   const headers = { authorization: 'Bearer jwt-ann' }
   const paths = app.swagger().paths as Record<string, Record<string, { security?: unknown[] }>>
+  using socket = await RawSocket.open(group.url(1))
   const admitted: string[] = []
   for (const [path, operations] of Object.entries(paths))
     for (const [verb, { security }] of Object.entries(operations)) {
       if (security?.length === 0 || path.startsWith('/watches/')) continue
       const [method, url] = [verb.toUpperCase() as 'GET', path.replace(/\{.*?\}/g, '1')]
       const alone = await app.inject({ method, url, headers })
-      const payload = { calls: [{ method, path: url }] }
-      const batch = await app.inject({ method: 'POST', url: '/batch', headers, payload })
-      if (alone.statusCode !== 401 || Array.isArray(batch.json().responses?.[0])) admitted.push(path)
+      const [status] = await socket.call(url, { token: 'jwt-ann' })
+      if (alone.statusCode !== 401 || ![401, 404].includes(status)) admitted.push(path)
     }
   ok(Object.keys(paths).length > 30)
   equal([...new Set(admitted)].sort(), [
-    '/batch',
     '/commands/reset',
     '/commands/who',
     '/queries/admin/time',

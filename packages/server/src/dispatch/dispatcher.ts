@@ -44,7 +44,7 @@ export interface CallRequest {
   readonly body: unknown
   readonly isStale: boolean
   readonly holdMs: number
-  readonly idempotency: Pick<Idempotency, 'key' | 'notAfterMs'> | undefined
+  readonly idempotency: Pick<Idempotency, 'key' | 'sequence' | 'notAfterMs'> | undefined
   /** The last position that the client of a watch has received. */
   readonly position: string | undefined
 }
@@ -89,7 +89,7 @@ export class Dispatcher {
   }
 
   /** Returns whether an identity is a user of another service, or of another version. */
-  isForeignUser(target: Target, identity: Identity): boolean {
+  #isForeignUser(target: Target, identity: Identity): boolean {
     return isUser(identity) && !this.findUserSources(target).includes(identity.source)
   }
 
@@ -156,7 +156,7 @@ export class Dispatcher {
     const instance = findRunning(target.service, this.#options.replica)
     const operation = findOperation(target, instance)
     // The adapter has asked the right service, so the group has switched since.
-    if (this.isForeignUser(target, identity)) throw versionSwitched()
+    if (this.#isForeignUser(target, identity)) throw versionSwitched()
     checkRule(identity, ruleOf(operation))
     const input = readInput(request, name, operation.input)
     checkNames(identity, operation, input.parsed)

@@ -17,6 +17,8 @@ export interface CallFacts {
   readonly isRemembered?: boolean
   /** True if a command of this call was applied, or still may be. Default: nobody has kept track. */
   readonly mayHaveApplied?: boolean
+  /** True if this copy of the call has done nothing. Only its client knows whether there was an earlier one. */
+  readonly isOnlyLate?: boolean
 }
 
 interface Failure
@@ -49,7 +51,7 @@ export class Failures {
   describe(error: unknown, facts: CallFacts = {}): RequestError {
     const found = this.#classify(error, facts)
     const { status, code, message, outcome, headers, details } = facts.mayHaveApplied
-      ? markUnknown({ ...found, details: { ...found.details, hasSubmitted: true } })
+      ? markUnknown({ ...found, details: { ...found.details, hasSubmitted: !facts.isOnlyLate } })
       : found
     return new RequestError(status, code, message, {
       ...(headers && { headers }),

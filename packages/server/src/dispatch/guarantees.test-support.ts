@@ -1,9 +1,11 @@
 // One service with each operation in both forms, the ways to run it, and the ways to call it.
 
 import { randomUUID } from 'node:crypto'
+import { text } from 'node:stream/consumers'
 import { declareEvents, defineMachine, Table } from '@quorate/core'
 import { pino } from 'pino'
 import { z } from 'zod'
+import { RawSocket, toOptions } from '../../../../test/support/raw-socket.ts'
 import { patientLimits } from '../counter.test-support.ts'
 import {
   addGauges,
@@ -254,13 +256,23 @@ function summarize(json: string): unknown {
 /** Each sends a command or a query once. */
 export const adapters = {
   http: async (call: RawCall) => summarize(await (await post(call)).text()),
-  async batch({ url, path, token, input, headers }: RawCall) {
-    const body = JSON.stringify(input) ?? ''
-    const calls = [
-      { method: 'POST', path, body, headers: { 'content-type': 'application/json', ...headers } },
-    ]
-    const json = await (await post({ url, path: '/batch', token, input: { calls } })).text()
-    const [response = [0, json]] = JSON.parse(json).responses ?? []
-    return typeof response === 'string' ? response : summarize(response[1])
+  webSocket: async (call: RawCall) => summarize(await text((await openers.webSocket(call)).body)),
+}
+
+/** Each returns a response that has started. */
+export const openers = {
+  async http(call: RawCall) {
+    const { status, body } = await post(call)
+    return { status, body: body as AsyncIterable<Uint8Array> }
+  },
+  async webSocket({ url, path, token, input, headers }: RawCall) {
+    const socket = await RawSocket.open(url)
+    const response = await socket.begin(path, {
+      token,
+      body: JSON.stringify(input),
+      options: toOptions({ ...headers }),
+    })
+    response.body.once('close', () => socket.webSocket.close())
+    return response
   },
 }

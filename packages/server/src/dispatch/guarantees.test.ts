@@ -15,6 +15,7 @@ import {
   combined,
   deploy,
   deployments,
+  openers,
   post,
   seen,
   setUp,
@@ -23,9 +24,12 @@ import {
 const holdMs = 50_000
 
 /** Reads a stream until it has this text, and then a position. */
-async function readUntil({ body }: Response, text: string): Promise<string> {
+async function readUntil(
+  { body }: { readonly body: AsyncIterable<Uint8Array> },
+  text: string,
+): Promise<string> {
   let read = ''
-  for await (const part of body ?? []) {
+  for await (const part of body) {
     read += Buffer.from(part)
     if (read.includes(text) && read.endsWith('event: position\ndata: {}\n\n')) break
   }
@@ -133,21 +137,46 @@ for (const [title, [first, next]] of Object.entries(deployments)) {
     })
   }
 
+  test('a numbered call keeps its outcomes across nodes and adapters, and never runs after a later one', async () => {
+    const account = randomUUID()
+    const deadline = Math.round(stage.group.node(1).replica.status.nowMs) + 600_000
+    const pay = (adapter: keyof typeof adapters, nodeid: number, sequence: number, token = 'client') =>
+      adapters[adapter]({
+        url: stage.group.url(nodeid),
+        path: '/commands/bank/payEach',
+        token,
+        input: [1, 1].map((amount) => ({ account, amount })),
+        headers: {
+          'quorate-client': account,
+          'quorate-sequence': `${sequence}`,
+          'quorate-deadline': `${deadline}`,
+        },
+      })
+    equal([await pay('webSocket', 1, 1), await pay('http', 2, 1)], Array(2).fill([100, 200]))
+    equal([await pay('http', 1, 2), await pay('webSocket', 3, 2)], Array(2).fill([300, 400]))
+    is(await pay('webSocket', 2, 1), 'command-expired unknown')
+    equal(await pay('webSocket', 2, 1, 'operator'), [500, 600])
+  })
+
   for (const form of ['', 'Long'] as const) {
-    test(`accounts${form}: a watch checks the role, filters its rows, and resumes at another node`, async () => {
-      await using client = connectTo(3)
-      const watch = (nodeid: number, token: string, headers = {}) =>
-        post({ url: stage.group.url(nodeid), path: `/watches/bank/accounts${form}`, token, headers })
-      for (const token of ['reader', 'tenant']) is((await watch(1, token)).status, 403)
-      const [, position] = /id: (\S+)/.exec(await readUntil(await watch(2, 'client'), '')) ?? []
-      const account = randomUUID()
-      for (const amount of [1, 2]) await client.submit.pay({ account, amount })
-      const resumed = await readUntil(await watch(1, 'client', { 'last-event-id': position }), '"cents":300')
-      equal(
-        resumed.match(/\{"key.*/g),
-        [100, 300].map((cents) => JSON.stringify({ key: account, after: { cents } })),
-      )
-    })
+    for (const [adapter, open] of Object.entries(openers))
+      test(`${adapter} accounts${form}: a watch checks the role, filters its rows, and resumes at another node`, async () => {
+        await using client = connectTo(3)
+        const watch = (nodeid: number, token: string, headers = {}) =>
+          open({ url: stage.group.url(nodeid), path: `/watches/bank/accounts${form}`, token, headers })
+        for (const token of ['reader', 'tenant']) is((await watch(1, token)).status, 403)
+        const [, position] = /id: (\S+)/.exec(await readUntil(await watch(2, 'client'), '')) ?? []
+        const account = randomUUID()
+        for (const amount of [1, 2]) await client.submit.pay({ account, amount })
+        const resumed = await readUntil(
+          await watch(1, 'client', { 'last-event-id': position }),
+          '"cents":300',
+        )
+        equal(
+          resumed.match(/\{"key.*/g),
+          [100, 300].map((cents) => JSON.stringify({ key: account, after: { cents } })),
+        )
+      })
 
     test(`claim${form}: blocking claims get one task each, and a retry gets the same one`, async () => {
       await using client = connectTo(1)
@@ -198,8 +227,8 @@ for (const [title, [first, next]] of Object.entries(deployments)) {
     )) {
       const isOwn = /\/bank\b|admin\/time$/.test(path)
       const call = { url, path, token: 'user-1', input: 7 }
-      is(await adapters.http(call), isOwn ? 'bad-request' : 'unauthorized', path)
-      if (!isOwn) is(await adapters.batch(call), 'not-run', path)
+      for (const send of Object.values(adapters))
+        is(await send(call), isOwn ? 'bad-request' : 'unauthorized', path)
     }
   })
 

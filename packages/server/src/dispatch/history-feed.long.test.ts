@@ -1,6 +1,5 @@
 // Watches and events through `connect`, while connections and nodes fail.
 
-import { setTimeout as sleep } from 'node:timers/promises'
 import { type Connection, connect, ServiceError } from '@quorate/client'
 import { suite } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
@@ -40,6 +39,9 @@ async function take<T>(items: AsyncIterator<T>, count: number): Promise<T[]> {
   return taken
 }
 
+const takeChanges = async <T>(lists: AsyncIterator<readonly T[]>, count: number): Promise<T[]> =>
+  (await take(lists, count)).flat()
+
 /** The client notices this only when its caller asks for the next item. */
 function disconnect({ nodes }: Group): void {
   for (const { app } of nodes) app.server.closeAllConnections()
@@ -52,12 +54,12 @@ test('a watch yields the present entries and then each change, also those made w
 }) => {
   await submit.put({ key: 'a', value: new Date(1) })
   const watch = client.watch.notes(undefined, { onStartOver: () => ok(false) })
-  equal(await take(watch, 1), [{ key: 'a', after: new Date(1) }])
+  equal(await takeChanges(watch, 1), [{ key: 'a', after: new Date(1) }])
   await group.crash(1)
   for (const value of [1, 2]) await submit.put({ key: 'b', value })
   await submit.count()
   await submit.remove('a')
-  equal(await take(watch, 3), [
+  equal(await takeChanges(watch, 3), [
     { key: 'b', after: 1 },
     { key: 'b', after: 2 },
     { key: 'a', after: undefined },
@@ -84,12 +86,12 @@ test('if no node has the missed entries, the watch says so, and yields the misse
   for (const key of ['a', 'b']) await submit.put({ key, value: 1 })
   let restarts = 0
   const watch = client.watch.notes(undefined, { onStartOver: () => restarts++ })
-  await take(watch, 2)
+  await take(watch, 1)
   disconnect(group)
   await submit.remove('b')
   for (let left = entriesMax; left > 0; left--) await submit.count()
   equal(
-    [await take(watch, 2), restarts],
+    [await takeChanges(watch, 1), restarts],
     [
       [
         { key: 'b', after: undefined },
@@ -109,7 +111,7 @@ test('a node with a shorter history is passed over', async ({ group, client, sub
   Object.defineProperty(group.node(2).replica, 'history', {
     value: { id: group.node(3).replica.history.id, first: 1e6, last: 1e6 },
   })
-  equal(await take(watch, 1), [{ key: 'a', after: 2 }])
+  equal(await takeChanges(watch, 1), [{ key: 'a', after: 2 }])
 })
 
 test('a position means nothing in another group, even if that has an entry with its index', async ({
@@ -126,7 +128,7 @@ test('a position means nothing in another group, even if that has an entry with 
   for (const value of [1, 2, 3, 4, 5, 6, 7, 8, 9])
     await group.node(1).replica.submit.put({ key: 'new', value })
   equal(
-    [await take(watch, 2), restarts],
+    [await takeChanges(watch, 1), restarts],
     [
       [
         { key: 'old', after: undefined },
@@ -139,17 +141,10 @@ test('a position means nothing in another group, even if that has an entry with 
 
 test('events resume without a gap, or else the iteration fails', async ({ group, client, submit }) => {
   const events = client.events()
-  let hasStarted = false
-  const first = events.next().then(() => (hasStarted = true))
-  while (!hasStarted) {
-    await submit.put({ key: 'early', value: 0 })
-    // Without a pause, the group could commit more entries than its history keeps before the client reads one.
-    await Promise.race([first, sleep(100)])
-  }
+  await events.start()
   disconnect(group)
   for (const key of ['a', 'b']) await submit.put({ key, value: 1 })
-  while ((await events.next()).value?.put !== 'a');
-  equal(await take(events, 1), [{ put: 'b' }])
+  equal(await take(events, 2), [{ put: 'a' }, { put: 'b' }])
   disconnect(group)
   for (let left = 2 * entriesMax; left > 0; left--) await submit.count()
   is(await events.next().catch(({ code }) => code), 'too-old')
@@ -179,10 +174,10 @@ test('a large table arrives in parts', async ({ client, submit }) => {
   await Promise.all(
     Array.from({ length: 300 }, (_, at) => submit.put({ key: `${1000 + at}`, value: 'x'.repeat(1000) })),
   )
-  const changes = await take(client.watch.notes(), 300)
+  const changes = await takeChanges(client.watch.notes(), 1)
   equal(
     changes.map(({ key }) => Number(key) - 1000),
-    [...changes.keys()],
+    [...Array(300).keys()],
   )
 })
 

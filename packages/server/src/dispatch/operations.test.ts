@@ -1,5 +1,6 @@
 // Operations that wait, page and stream, as a user of `defineService` and `connect` writes them.
 
+import type { Stream } from '@quorate/client'
 import { type Connection, connect, type Page } from '@quorate/client'
 import { declareEvents, defineMachine, Rejection, Table } from '@quorate/core'
 import { pino } from 'pino'
@@ -229,7 +230,7 @@ test('commands, queries, lists and watches have the types and only the fields of
   true satisfies Same<typeof sent, { sent: number; node: number }>
   true satisfies Same<typeof received, typeof expected | undefined>
   true satisfies Same<typeof listed, (typeof expected)[]>
-  true satisfies Same<typeof tail, AsyncGenerator<typeof expected, void>>
+  true satisfies Same<typeof tail, Stream<typeof expected>>
   true satisfies Same<keyof typeof client.list, 'letters'>
   // @ts-expect-error The input is a string.
   is((await errorOf(client.submit.send(7))).code, 'bad-request')
@@ -254,21 +255,11 @@ test('until wakes for its topics, or without topics for each change', async ({ c
   is(count(seen.selects, 'a'), 2)
 })
 
-test('until returns the current value after holdMs, without holdMs, and in a batch', async ({
-  client,
-  group,
-}) => {
+test('until returns the current value after holdMs, and without holdMs', async ({ client, group }) => {
   is(await client.query.receive({ key: 'never' }, { holdMs: 20 }), undefined)
   seen.selects.length = 0
   is(await client.query.receive({ key: 'never' }), undefined)
-  const path = '/queries/mail/receive'
-  const call = {
-    method: 'POST',
-    path,
-    headers: { 'content-type': 'application/json' },
-    body: '{"key":"never"}',
-  }
-  equal(await (await post(`${group.url(1)}/batch`, { calls: [call] })).json(), { responses: [[200, '{}']] })
+  equal(await (await post(`${group.url(1)}/queries/mail/receive`, { key: 'never' })).json(), {})
   // A call that has waited selects twice.
   is(count(seen.selects, 'never'), 2)
 })

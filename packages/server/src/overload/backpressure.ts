@@ -6,8 +6,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Backlog, backlogBytesMax, type Holder } from './backlog.ts'
 
-/** Shorter responses never wait. */
-const longBytes = 64 * 1024
+const defaultLongBytes = 64 * 1024
 
 /** Bytes of long responses that one client may have in flight. A single response may be longer. */
 const windowBytes = backlogBytesMax / 4
@@ -24,6 +23,8 @@ export interface Responder extends Pick<Holder, 'client'> {
   readonly isOpen: boolean
   /** A response that has made no progress for this long does not delay this call. The backlog ends it if it needs the room. */
   readonly stalledMs: number
+  /** Shorter responses never wait. Default: 64 KiB. */
+  readonly longBytes?: number
   /** Counts these bytes in the backlog, until the response replaces them. */
   keep(bytes: number): void
 }
@@ -82,7 +83,7 @@ export class Backpressure {
   ): Promise<number | null> {
     // Waiting saves nothing if the request takes more memory than the response.
     const mustWait = (length: number): boolean =>
-      length >= longBytes &&
+      length >= (call.longBytes ?? defaultLongBytes) &&
       length > decodedFactor * requestBytes &&
       (this.#queues.has(call.client) || !this.#hasRoom(call, length))
     const message = await build(mustWait)
@@ -108,7 +109,7 @@ export class Backpressure {
   }
 
   /** A client without a response in flight always has room. Otherwise, others could starve it by reading slowly. */
-  #hasRoom({ client, stalledMs }: Responder, bytes: number): boolean {
+  #hasRoom({ client, stalledMs, longBytes = defaultLongBytes }: Responder, bytes: number): boolean {
     const all = this.#backlog.bytes + bytes
     if (all <= windowBytes) return true
     const own = this.#backlog.countActive(client, longBytes, performance.now() - stalledMs)

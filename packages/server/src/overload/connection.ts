@@ -62,6 +62,7 @@ export class Connection implements Holder {
   /** At most 2: the bytes that complete a body can include the head of the next request. */
   #pending = 0
   #awaitsTurn = false
+  #isReleased = false
   /** Bytes that the parser may receive even though other work waits. Positive only in this connection's turn. */
   #creditBytes = 0
   /** Bytes that the parser has received of a request that is not complete yet. */
@@ -111,11 +112,18 @@ export class Connection implements Holder {
     this.#socket.destroy()
   }
 
+  /** Takes the socket away from the HTTP parser for good. */
+  release(): void {
+    this.#isReleased = true
+    this.#socket.off('data', this.#receive).setTimeout(0)
+    this.#backlog.delete(this)
+  }
+
   /** True if no response is due, or if the only open request lacks some of its body. */
   get #wantsBytes(): boolean {
     const { writable, parser, _paused } = this.#socket
     const isDue = this.#pending > (this.#request?.complete === false ? 1 : 0)
-    return writable && parser !== null && _paused !== true && !isDue
+    return writable && parser !== null && _paused !== true && !isDue && !this.#isReleased
   }
 
   readonly #receive = (bytes: Buffer): void => {
@@ -166,7 +174,7 @@ export class Connection implements Holder {
 
   #account(): void {
     const { destroyed, readableLength } = this.#socket
-    if (!destroyed)
+    if (!destroyed && !this.#isReleased)
       this.#backlog.set(this, readableLength + this.#partialBytes + this.#unreadBytes, this.#response)
   }
 }

@@ -8,9 +8,6 @@ import { RequestError } from '../errors.ts'
 /** Maximum size of a request's body, in bytes. */
 export const bodyBytesMax = 64 * 1024
 
-/** Maximum `holdMs` that a request may ask for, in milliseconds. nginx and other proxies give up after 60 s. */
-export const holdMsMax = 50_000
-
 /** After this many milliseconds, a search returns what it has found. The client can continue it with another request. */
 export const searchMs = 1_000
 

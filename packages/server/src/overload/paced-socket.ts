@@ -1,16 +1,15 @@
-// Decides when the bytes of a connection reach the parser of HTTP/2: a few frames at a time, and only in the client's turn.
-// Node.js by default parses all that has arrived on all connections, which can be millions of frames.
+// Decides when the bytes of a connection reach the parser of HTTP/2 or WebSocket: a few frames at a time, and only in
+// the client's turn. By default, these parse all that has arrived on all connections, which can be millions of frames.
 
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import type { Backlog, Holder } from './backlog.ts'
 import type { FairScheduler } from './fair-scheduler.ts'
 
-/** Frames that the parser receives in one step. */
-const framesMax = 16
+/** Returns how many of the next bytes the parser receives in one step. */
+type Cut = (bytes: Buffer) => number
 
-/** A connection starts with a preface. The head of each frame has its length in three bytes, and then six more. */
-const bytesOf = { preface: 24, length: 3, restOfHead: 6 }
+const none = Buffer.alloc(0)
 
 export class PacedSocket extends Duplex implements Holder {
   /** The proven identity of the last call that had one, and otherwise the address. */
@@ -18,19 +17,17 @@ export class PacedSocket extends Duplex implements Holder {
   readonly #socket: Socket
   readonly #scheduler: FairScheduler
   readonly #backlog: Backlog
-  #unparsed: Buffer = Buffer.alloc(0)
+  readonly #cut: Cut
+  #unparsed: Buffer = none
   #isWanted = false
-  /** Bytes until the next frame starts. */
-  #restBytes = bytesOf.preface
-  /** The length of the next frame, as far as its bytes have arrived. */
-  #length = { value: 0, bytes: 0 }
 
-  constructor(socket: Socket, scheduler: FairScheduler, backlog: Backlog) {
+  constructor(socket: Socket, scheduler: FairScheduler, backlog: Backlog, cut: Cut) {
     super({ readableHighWaterMark: 0 })
     this.client = `address ${socket.remoteAddress}`
     this.#socket = socket
     this.#scheduler = scheduler
     this.#backlog = backlog
+    this.#cut = cut
     socket.on('readable', () => this.#continue()).once('close', () => this.destroy())
   }
 
@@ -56,7 +53,7 @@ export class PacedSocket extends Duplex implements Holder {
   }
 
   override _destroy(error: Error | null, done: (error: Error | null) => void): void {
-    this.#unparsed = Buffer.alloc(0)
+    this.#unparsed = none
     this.#backlog.delete(this)
     this.#socket.destroy()
     done(error)
@@ -68,12 +65,31 @@ export class PacedSocket extends Duplex implements Holder {
     this.#backlog.set(this, this.#unparsed.length + this.#socket.readableLength)
     if (!this.#isWanted || this.#unparsed.length === 0) return
     this.#isWanted = false
-    this.#scheduler.run(this.client, 'begin', () => this.destroyed || this.push(this.#takeFrames()))
+    this.#scheduler.run(this.client, 'begin', () => this.destroyed || this.push(this.#takePiece()))
   }
 
-  #takeFrames(): Buffer {
-    const [bytes, length] = [this.#unparsed, this.#length]
-    let end = this.#restBytes
+  #takePiece(): Buffer {
+    const bytes = this.#unparsed
+    const end = this.#cut(bytes)
+    this.#unparsed = end < bytes.length ? bytes.subarray(end) : none
+    return end < bytes.length ? bytes.subarray(0, end) : bytes
+  }
+}
+
+/** Frames of HTTP/2 that the parser receives in one step. */
+const framesMax = 16
+
+/** A connection starts with a preface. The head of each frame has its length in three bytes, and then six more. */
+const bytesOf = { preface: 24, length: 3, restOfHead: 6 }
+
+/** Returns the `Cut` for a new connection of HTTP/2. */
+export function cutHttp2Frames(): Cut {
+  /** Bytes until the next frame starts. */
+  let restBytes = bytesOf.preface
+  /** The length of the next frame, as far as its bytes have arrived. */
+  const length = { value: 0, bytes: 0 }
+  return (bytes) => {
+    let end = restBytes
     for (let frames = 0; end < bytes.length && frames < framesMax; ) {
       length.value = length.value * 256 + (bytes[end++] as number)
       if (++length.bytes < bytesOf.length) continue
@@ -81,8 +97,7 @@ export class PacedSocket extends Duplex implements Holder {
       length.value = length.bytes = 0
       frames += 1
     }
-    this.#restBytes = Math.max(0, end - bytes.length)
-    this.#unparsed = end < bytes.length ? bytes.subarray(end) : Buffer.alloc(0)
-    return bytes.subarray(0, end)
+    restBytes = Math.max(0, end - bytes.length)
+    return end
   }
 }

@@ -17,9 +17,14 @@ type Piece = Buffer | string
 export const measureBytes = (piece: Piece): number =>
   Buffer.byteLength(piece) === piece.length ? piece.length : 2 * piece.length
 
-function cutPart(piece: Piece, start: number): Piece {
-  const end = start + partLength
-  if (typeof piece !== 'string') return piece.subarray(start, end)
+/** Returns the next part of a piece. If the piece is text, the part has whole characters. */
+export function cutPart(piece: Piece, start: number, length = partLength): Piece {
+  let end = start + length
+  if (typeof piece !== 'string') {
+    // In UTF-8, up to three bytes of the form 10xxxxxx continue a character.
+    while (end > start + length - 3 && (piece[end] ?? 0) >> 6 === 0b10) end -= 1
+    return piece.subarray(start, end)
+  }
   const splitsPair = (piece.codePointAt(end - 1) ?? 0) > 0xffff
   return piece.slice(start, splitsPair ? end - 1 : end)
 }

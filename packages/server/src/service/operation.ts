@@ -178,7 +178,7 @@ export interface OperationBuilder<
       Context,
       Kinds | Scopes,
       InputOf<Input>,
-      Opened extends Followed<Rows<unknown>> ? Change<OutputOf<Result>> : OutputOf<Result>
+      Opened extends Followed<Rows<unknown>> ? readonly Change<OutputOf<Result>>[] : OutputOf<Result>
     >
   >
 }

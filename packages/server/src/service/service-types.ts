@@ -85,7 +85,7 @@ export type ReadCalls<K extends Kind, All> = {
     ? ClientCall<
         All[Name] extends { readonly input: infer Input extends Schema } ? InputOf<Input> : undefined,
         [K, Value] extends ['watches', Rows<infer Row>]
-          ? Change<Sent<All[Name], Row>>
+          ? readonly Change<Sent<All[Name], Row>>[]
           : Sent<All[Name], Value>
       >
     : LongCall<All[Name]>

@@ -85,7 +85,10 @@ test('a watch does not fall behind if a lock changes faster than the client can 
     if (isWatch) response.write(changes.map((lock) => eventText('item', [lock])).join(''))
     else response.end(JSON.stringify({ result: { ...unused, ...input } }))
   })
-  await using client = new LockClient({ urls: [`http://127.0.0.1:${await listen(site, 0)}`] })
+  await using client = new LockClient({
+    urls: [`http://127.0.0.1:${await listen(site, 0)}`],
+    webSocket: false,
+  })
   let looks = 0
   for await (const { lock } of client.watch('', new AbortController().signal)) {
     looks += 1

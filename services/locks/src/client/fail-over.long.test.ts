@@ -2,7 +2,6 @@
 
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, request, type Server, type ServerResponse } from 'node:http'
-import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { LockClient } from '@quorate/client'
 import { listen } from '@quorate/server/internal'
@@ -44,6 +43,15 @@ test.after.each(async ({ client, relay }) => {
   await relay.close()
 })
 
+/** For tests that need a late copy to run. On a WebSocket, its cancellation would arrive with it. */
+const connectOverHttp = ({ relay, urls }: Context): LockClient =>
+  new LockClient({
+    urls: urls.with(0, relay.url),
+    responseTimeoutMs: 1_000,
+    deadlineMs: 60_000,
+    webSocket: false,
+  })
+
 /** Returns the time at which the group will end a session. */
 const expiry = async ({ nodes }: Context, id: string): Promise<number> =>
   (await nodes.query('session', { session: id })).body.expiresAtMs
@@ -65,11 +73,18 @@ test('a session survives the death of its node', async (context) => {
   )
 })
 
-test('a session is opened once, even if the first node answers late', async ({ client, relay, nodes }) => {
+test('a session is opened once, even if the first node answers late', async (context) => {
+  const { relay, nodes } = context
+  await using client = connectOverHttp(context)
   const before = nodes.replica().state.sessions
   relay.hang()
   const late = new Promise((resolve) => {
-    nodes.node(1).app.server.once('request', (_, response) => response.once('finish', resolve))
+    nodes
+      .node(1)
+      .app.server.on(
+        'request',
+        ({ method }, response) => method === 'POST' && response.once('finish', resolve),
+      )
   })
   const { id } = await client.openSession({ ttlMs: 120_000, graceMs: 60_000 })
   relay.goOn()
@@ -91,7 +106,8 @@ test('if the first node does not answer, a session with a long grace still gets 
 })
 
 test('a delayed command is refused if another node has already executed it', async (context) => {
-  const { client, relay, nodes } = context
+  const { relay, nodes } = context
+  await using client = connectOverHttp(context)
   const session = await client.openSession({ ttlMs })
   relay.hang()
   const lock = await session.acquire('once')
@@ -173,14 +189,6 @@ test('if a client cannot find out whether it was granted a lock, it gives the lo
 function refusingProxy(url: string, max: number, refused: string[] = []): Server {
   return proxyOf(url, (incoming, response) => {
     const { url: path = '' } = incoming
-    // The client then sends each call separately, so that its path shows the command.
-    if (path === '/batch') {
-      void text(incoming).then((body) => {
-        const responses = JSON.parse(body).calls.map(() => 'not-run')
-        response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify({ responses }))
-      })
-      return true
-    }
     if (!/\/(release|closeSession)$/.test(path) || refused.length === max) return false
     refused.push(path)
     response.writeHead(401).end('{"error": {"code": "unauthorized", "message": ""}}')

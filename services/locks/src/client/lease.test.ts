@@ -21,7 +21,10 @@ test('the signals of a session and its lock fire after a pause, even if they wer
       }),
     )
   })
-  await using client = new LockClient({ urls: [`http://127.0.0.1:${await listen(server, 0)}`] })
+  await using client = new LockClient({
+    urls: [`http://127.0.0.1:${await listen(server, 0)}`],
+    webSocket: false,
+  })
   const session = await client.openSession()
   const [{ signal }, released] = [await session.acquire('x'), await session.acquire('x')]
   is(signal.aborted, false)
@@ -78,7 +81,10 @@ test('a client that was paused until its lease had ended does not renew the sess
     urls.push(url)
     response.end(JSON.stringify({ result: { session: 'a', ttlMs: 3_000 } }))
   })
-  await using client = new LockClient({ urls: [`http://127.0.0.1:${await listen(server, 0)}`] })
+  await using client = new LockClient({
+    urls: [`http://127.0.0.1:${await listen(server, 0)}`],
+    webSocket: false,
+  })
   const { signal } = await client.openSession()
   performance.now = () => now.call(performance) + 60_000
   try {
@@ -100,7 +106,10 @@ test('`acquire` fails if the client was paused until its lease had ended, even i
     const body = isGrant ? { status: 'granted', tokens: { x: 1 } } : { session: 'a', ttlMs: 60_000 }
     response.end(JSON.stringify({ result: body }))
   })
-  await using client = new LockClient({ urls: [`http://127.0.0.1:${await listen(server, 0)}`] })
+  await using client = new LockClient({
+    urls: [`http://127.0.0.1:${await listen(server, 0)}`],
+    webSocket: false,
+  })
   const session = await client.openSession()
   try {
     is(await session.acquire('x').catch(({ code }) => code), 'session-ended')

@@ -1,4 +1,4 @@
-// Floods every route of the OpenAPI document with padded requests, alone and in batches, and checks the log. The store
+// Floods every route of the OpenAPI document with padded requests, also on a WebSocket, and checks the log. The store
 // has the same sweep for etcd's API.
 
 import { DevGroup } from '@quorate/server'
@@ -11,6 +11,7 @@ import {
   readRoutes,
   sampleOf,
 } from '../../../../test/support/openapi.ts'
+import { RawSocket } from '../../../../test/support/raw-socket.ts'
 import { RecordingLog } from '../../../../test/support/recording-log.ts'
 import { service } from '../serve.ts'
 import { prefixesOf } from './neighbours.test-support.ts'
@@ -46,11 +47,11 @@ test('no weak client can flood the log, or keep the changes of an operator out o
     return status
   }
   log.takeOutcomes()
+  using socket = await RawSocket.open(nodes.url(1))
   for (const token of ['', 'unknown', 'reader', 'client', 'fencer', 'tenant'])
     for (const route of [...routes, ...routes]) {
       await ask(token, sample(route, 7_000))
-      const body = JSON.stringify({ calls: [{ ...sample(route, 0), path: route.template, headers }] })
-      await ask(token, { method: 'POST', path: '/batch', body })
+      await socket.call(route.template, { token, body: sample(route, 0).body })
     }
   log.assertBounded(['fencer', 'tenant'])
   for (const route of routes.filter(({ role, isRead }) => role === 'operator' && !isRead)) {

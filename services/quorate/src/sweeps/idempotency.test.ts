@@ -45,7 +45,6 @@ const withoutKey: Readonly<Record<string, readonly string[]>> = {
   'A copy issues a second certificate for the same key, which is revoked with its identity': [
     'POST /commands/admin/issueCertificate',
   ],
-  'Each of its calls has a key of its own': ['POST /batch'],
   'The request concerns only its node, and is no command': [
     'POST /commands/jobs/renewAttempt',
     'POST /commands/jobs/endAttempt',

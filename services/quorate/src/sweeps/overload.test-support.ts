@@ -1,6 +1,6 @@
 // Attacks every route in the OpenAPI document, and every method of etcd: without a token, many at once, without reading,
-// and slowly. It also floods the node with frames of HTTP/2. A well-behaved client must get its responses meanwhile.
-// `npm run bench -- overload` shows how long it waits.
+// and slowly. It also floods the node with frames of HTTP/2 and WebSocket. A well-behaved client must get its responses
+// meanwhile. `npm run bench -- overload` shows how long it waits.
 
 import { suite } from 'uvu'
 import { equal, ok } from 'uvu/assert'
@@ -8,8 +8,8 @@ import { type Front, OverloadTest } from '../../../../test/support/overload/over
 import { until } from '../program.test-support.ts'
 
 /** Node.js copies each byte that passes through HTTP/2, so uploads leave more garbage. */
-const growthMbMax = { routes: 200, gateway: 200, http2: 200, uploads: 250 }
-const roundsMin = { routes: 280, gateway: 100, http2: 100, uploads: 3 }
+const growthMbMax = { routes: 200, websocket: 200, gateway: 200, http2: 200, uploads: 250 }
+const roundsMin = { routes: 280, websocket: 280, gateway: 100, http2: 100, uploads: 3 }
 
 export function sweepAttacks(front: Front): void {
   const test = suite(`sweep of attacks on ${front}`)

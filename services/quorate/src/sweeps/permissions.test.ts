@@ -1,12 +1,13 @@
 // Sends every route of the OpenAPI document requests that it must refuse, or must answer without foreign names: from
 // each role with prefixes, without a token, and with expired and revoked ones.
 
-import type { IncomingMessage } from 'node:http'
+import type { Readable } from 'node:stream'
 import { text as readText } from 'node:stream/consumers'
 import type { RunInfo } from '@quorate/client'
 import { suite } from 'uvu'
 import { equal, ok } from 'uvu/assert'
 import { fieldsOf, type Parts, type Route, readRoutes, sampleOf } from '../../../../test/support/openapi.ts'
+import { isOperation, RawSocket } from '../../../../test/support/raw-socket.ts'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { Neighbours, names, prefixesOf, secret } from './neighbours.test-support.ts'
 import { begin } from './send.test-support.ts'
@@ -14,8 +15,12 @@ import { begin } from './send.test-support.ts'
 const roles = ['reader', 'client', 'operator'] as const
 type Role = (typeof roles)[number]
 
+/** Marks the copy of an operation's route that is called on a WebSocket. */
+const webSocketMethod = 'WebSocket'
+
 const test = suite('sweep of permissions')
 let group: Neighbours
+let socket: RawSocket
 let routes: readonly Route[]
 /** Tokens of identities with the prefix `app/`. Each is named like its role. */
 const tokens = {} as Record<Role, string>
@@ -43,19 +48,34 @@ interface HttpResponse {
   readonly title: string
   readonly status: number
   text: string
-  readonly stream: IncomingMessage | null
+  readonly stream: Readable | null
 }
 
 const titleOf = ({ method, template }: Route): string => `${method} ${template}`
 
-async function ask(route: Route, parts: Parts, token: string, namesIn?: 'query'): Promise<HttpResponse> {
+async function start(route: Route, parts: Parts, token: string, namesIn?: 'query') {
+  if (route.method === webSocketMethod)
+    return socket.begin(route.template, {
+      token,
+      body: JSON.stringify(parts.body),
+      options: { ...parts.query },
+    })
   const headers = { authorization: token && `Bearer ${token}` }
-  const response = await begin(group.nodes.url(1), route, { ...parts, headers }, namesIn)
-  const stream = response.headers['content-type'] === 'text/event-stream' ? response : null
+  const body = await begin(group.nodes.url(1), route, { ...parts, headers }, namesIn)
+  return {
+    status: body.statusCode ?? 0,
+    isStream: body.headers['content-type'] === 'text/event-stream',
+    body,
+  }
+}
+
+async function ask(route: Route, parts: Parts, token: string, namesIn?: 'query'): Promise<HttpResponse> {
+  const { status, isStream, body } = await start(route, parts, token, namesIn)
+  const stream: Readable | null = isStream ? body : null
   const result = {
     title: `${titleOf(route)} ${JSON.stringify(parts)}`,
-    status: response.statusCode ?? 0,
-    text: stream === null ? await readText(response) : '',
+    status,
+    text: isStream ? '' : await readText(body),
     stream,
   }
   stream?.on('data', (part) => {
@@ -110,7 +130,10 @@ async function plantOwn(): Promise<void> {
 /** Calls `act` for each route. It must leave the foreign state alone, and no answer may contain the secret. */
 async function sweep(act: (route: Route, fault: (problem: string) => void) => Promise<void>): Promise<void> {
   const faults: string[] = []
-  for (const route of routes) {
+  const calls = routes.filter(isOperation).map((route) => ({ ...route, method: webSocketMethod }))
+  for (const route of [...routes, ...calls]) {
+    // The node closes a connection that is idle for long.
+    if (route === calls[0]) socket = await RawSocket.open(group.nodes.url(1))
     await plantOwn()
     const before = JSON.stringify(await group.capture())
     await act(route, (problem) => faults.push(problem))
@@ -149,8 +172,7 @@ test('each route is public, or states its role and how it treats prefixes', () =
   const silent = routes.filter(({ role, prefixes }) => role !== undefined && prefixes === undefined)
   equal(silent.map(titleOf), [], "Give these routes a rule, as in allow('operator', 'unrestricted')")
   const changing = routes.filter(({ isRead, role = 'reader' }) => !isRead && role === 'reader')
-  // A batch changes nothing by itself. Each of its calls needs the role of its own route. A reader's delegation renews
-  // and revokes itself. A joining host has its join token in the input.
+  // A reader's delegation renews and revokes itself. A joining host has its join token in the input.
   equal(
     changing.map(titleOf),
     [
@@ -158,7 +180,6 @@ test('each route is public, or states its role and how it treats prefixes', () =
       'POST /commands/admin/endDelegation',
       'POST /commands/cluster/claimInvitation',
       'POST /commands/cluster/join',
-      'POST /batch',
     ],
     'A route that changes something needs at least the role client',
   )
@@ -226,8 +247,7 @@ test('each field refuses a foreign name, in the same words whether it exists or 
   await sweep(async (route, fault) => {
     for (const field of fieldsOf(route.schema)) {
       const place = field.place.join('.')
-      // The refusals of a batch are in the answers of its calls: see batches.long.test.ts.
-      if (field.kind !== 'text' || route.template === '/batch') continue
+      if (field.kind !== 'text') continue
       // A public route knows no identity.
       if (route.role === undefined) continue
       const isSession = place.endsWith('.session')

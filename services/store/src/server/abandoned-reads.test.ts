@@ -5,6 +5,7 @@ import { request } from 'node:http'
 import { mock } from 'node:test'
 import { DevGroup, ServiceNode } from '@quorate/server'
 import { suite } from 'uvu'
+import { RawSocket } from '../../../../test/support/raw-socket.ts'
 import { GrpcClient } from '../etcd/client.test-support.ts'
 import { storeService } from './service.ts'
 import { patient } from './three-nodes.test-support.ts'
@@ -56,7 +57,11 @@ const write = { success: [{ request_put: { key: 'YQ==' } }, range] }
 
 const ways: Readonly<Record<string, Start>> = {
   'a query': post('/queries/store/list', {}),
-  'a query in a batch': post('/batch', { calls: [{ method: 'POST', path: '/queries/store/list' }] }),
+  'a query on a WebSocket'(token) {
+    const opened = RawSocket.open(group.url(1))
+    void opened.then((socket) => socket.begin('/queries/store/list', { token, body: '{}' }))
+    return () => void opened.then(({ webSocket }) => webSocket.send('["cancel",1]'))
+  },
   'a read through the gateway': post('/v3/kv/txn', read),
   'the read of a write through the gateway': post('/v3/kv/txn', write),
   'a read through gRPC': grpc(read),

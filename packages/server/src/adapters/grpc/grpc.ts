@@ -13,7 +13,7 @@ import type { Backlog } from '../../overload/backlog.ts'
 import type { Backpressure } from '../../overload/backpressure.ts'
 import type { FairScheduler, Stage } from '../../overload/fair-scheduler.ts'
 import type { Log } from '../../overload/log-limits.ts'
-import { PacedSocket } from '../../overload/paced-socket.ts'
+import { cutHttp2Frames, PacedSocket } from '../../overload/paced-socket.ts'
 import { type OpenCall, type RpcCalls, RpcError, type RpcInterface, type RpcMethod } from './calls.ts'
 import { Exchange } from './exchange.ts'
 
@@ -69,7 +69,7 @@ export class GrpcServer {
     // A client whose host has died would otherwise keep its watches for ever.
     socket.setKeepAlive(true, 30_000)
     socket.allowHalfOpen = false
-    const paced = new PacedSocket(socket, this.#options.scheduler, this.#options.backlog)
+    const paced = new PacedSocket(socket, this.#options.scheduler, this.#options.backlog, cutHttp2Frames())
     this.#server.once('session', (session) => {
       const address = socket.remoteAddress ?? 'socket'
       const connection = {

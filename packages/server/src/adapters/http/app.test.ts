@@ -26,11 +26,11 @@ test('only routes with a given format are hand-written, and only some of these a
   group,
 }) => {
   const { paths } = (await group.node(1).app.inject('/openapi.json')).json()
-  const open = ['/healthz', '/metrics', '/openapi.json', '/readyz', '/tls/ca']
+  const open = ['/healthz', '/metrics', '/openapi.json', '/readyz', '/tls/ca', '/websocket']
   const all = Object.keys(paths).sort()
   equal(
     all.filter((path) => !/^\/(commands|queries|watches)/.test(path)),
-    ['/backup', '/batch', '/broken', ...open, '/value'],
+    ['/backup', '/broken', ...open, '/value'].sort(),
   )
   equal(
     all.filter((path) => JSON.stringify(paths[path]).includes('"security":[]')),

@@ -22,8 +22,8 @@ import type { ServiceNode } from '../../service/service-node.ts'
 import type { RpcCalls } from '../grpc/calls.ts'
 import { GrpcServer } from '../grpc/grpc.ts'
 import { Endpoint, type EndpointOptions } from '../tls/endpoint.ts'
+import { addWebSocketRoute } from '../websocket/route.ts'
 import { allow, auditRoutes, authenticate, checkEncrypted, enforcePrefixes } from './access.ts'
-import { batchRoute } from './batch.ts'
 import { boundClients } from './bound-clients.ts'
 import { endLines, handleFailures, handleUnparsable, jsonLine } from './failures.ts'
 import { isOwnPage, type OwnNames } from './foreign-page.ts'
@@ -111,18 +111,12 @@ export async function openApp(node: ServiceNode, options: AppOptions): Promise<H
   const backlog = new Backlog()
   const backpressure = new Backpressure(backlog)
   const checkConnection = (socket: Socket): void => checkEncrypted(socket, endpoint)
-  const grpc = new GrpcServer({
-    calls: rpc,
-    admission,
-    scheduler,
-    backlog,
-    backpressure,
-    log: requestLog,
-    unreadMs,
-    checkConnection,
-  })
+  const shared = { admission, scheduler, backlog, backpressure, unreadMs, checkConnection }
+  const grpc = new GrpcServer({ ...shared, calls: rpc, log: requestLog })
   app.server.on('http2', (socket: Socket) => grpc.serve(socket))
   app.addHook('preClose', async () => grpc.close(node.limits.deadlineMs))
+  const closing = new AbortController()
+  app.addHook('preClose', async () => closing.abort())
   closeConnectionsAtEnd(app, node, port, options)
   boundClients(app, scheduler, backlog, backpressure, node.metrics, unreadMs)
   const observe = measureRequests(app, node.metrics)
@@ -130,7 +124,7 @@ export async function openApp(node: ServiceNode, options: AppOptions): Promise<H
   const rejectMethods = rejectOtherMethods(app)
   const serve = async (dispatcher: Dispatcher): Promise<void> => {
     await app.register(async (own: Routes) => addOperationRoutes(own, dispatcher))
-    batchRoute(app, dispatcher, { scheduler, failures, observe })
+    addWebSocketRoute(app, { ...shared, dispatcher, failures, names, observe, closing: closing.signal })
     pageRoutes(app)
     await addHandWrittenRoutes(app, dispatcher, rpc)
     rejectMethods()

@@ -34,6 +34,12 @@ const connections = new WeakMap<Socket, Connection>()
 /** Returns the client in whose turns a request is handled. */
 export const findClient = ({ raw }: FastifyRequest): Requester => connections.get(raw.socket) ?? nobody
 
+/** Returns a socket for another protocol. `closeAllConnections` still closes it. */
+export function releaseSocket(socket: Socket): Socket {
+  connections.get(socket)?.release()
+  return socket
+}
+
 /**
  * Call this after adding the other hooks that change responses, and before adding routes.
  *

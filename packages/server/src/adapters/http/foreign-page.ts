@@ -16,17 +16,23 @@ export interface OwnNames {
   urls(): readonly string[]
 }
 
+type Head = Pick<IncomingMessage, 'method' | 'headers'>
+
 /** Returns why a request must be rejected, or `null` if it is allowed. */
-export function denialOfForeignPage(
-  { method, headers }: Pick<IncomingMessage, 'method' | 'headers'>,
-  names: OwnNames,
-): string | null {
-  const { host, origin, 'sec-fetch-site': site, 'sec-fetch-mode': mode } = headers
+export function denialOfForeignPage(request: Head, names: OwnNames): string | null {
+  const { host } = request.headers
   const asked = host === undefined ? null : parse(`http://${host}`)
   // DNS rebinding: the owner of a page can let its host name resolve to this service, so that the browser
   // treats both as one site. That is impossible with an IP address in place of the name.
   if (host !== undefined && !isOurs(asked?.hostname ?? '', names))
     return `This service does not know the host name '${host}'. If that is its name, ${advice(asked)}`
+  return denialOfForeignOrigin(request, names)
+}
+
+/** Like `denialOfForeignPage`, but accepts any host name. */
+export function denialOfForeignOrigin({ method, headers }: Head, names: OwnNames): string | null {
+  const { host, origin, 'sec-fetch-site': site, 'sec-fetch-mode': mode } = headers
+  const asked = host === undefined ? null : parse(`http://${host}`)
   const page = origin === undefined ? null : parse(origin)
   if (isOwnPage(origin, names)) return null
   // Browsers omit Sec-Fetch-Site if the service is on another host and has no TLS.

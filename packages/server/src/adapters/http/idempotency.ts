@@ -1,37 +1,74 @@
-// The headers by which a client makes it safe to send a command again (R10.8 of docs/protocol.md).
+// The headers by which a client makes it safe to send a command again (R10.8 and R10.12 of docs/protocol.md).
 // https://datatracker.ietf.org/doc/draft-ietf-httpapi-idempotency-key-header/
 
 import type { IncomingHttpHeaders } from 'node:http'
+import type { CallOptions } from '@quorate/client/base'
 import { z } from 'zod'
 import type { CallRequest } from '../../dispatch/dispatcher.ts'
 import { RequestError } from '../../errors.ts'
 
+export const idempotencyName = z
+  .string()
+  .regex(/^[!-~]{1,255}$/, 'must have 1 to 255 ASCII characters without spaces, such as a UUID')
+
 /** The `headers` in the schema of a route that uses `RouteHost.run`. */
 export const idempotencyHeaders = z.looseObject({
-  'idempotency-key': z
-    .string()
-    .regex(/^[!-~]{1,255}$/, 'must have 1 to 255 ASCII characters without spaces, such as a UUID')
+  'idempotency-key': idempotencyName
     .optional()
     .describe(
       'Names this command among those of the client. While the group remembers the key, by default for an hour, a repeated request gets the first outcome at any node',
+    ),
+  'quorate-client': idempotencyName
+    .optional()
+    .describe(
+      'Replaces Idempotency-Key for a client with many commands: a random id of at most 64 characters, for one command at a time. It needs Quorate-Sequence and Quorate-Deadline',
+    ),
+  'quorate-sequence': z
+    .string()
+    .regex(/^[1-9]\d{0,14}$/, 'must be a whole number of at least 1')
+    .optional()
+    .describe(
+      'Number of this command among those of Quorate-Client. The group remembers only the outcome of the highest, and rejects lower ones',
     ),
   'quorate-deadline': z
     .string()
     .regex(/^\d{1,15}$/, 'must be a cluster time in whole milliseconds: see GET /queries/admin/time')
     .optional()
     .describe(
-      'Cluster time (see GET /queries/admin/time) after which the group rejects the command, at most a day ahead. The group then remembers the Idempotency-Key until 10 s after it',
+      'Cluster time (see GET /queries/admin/time) after which the group rejects the command, at most a day ahead. The group then remembers the outcome until 10 s after it',
     ),
 })
 
+const headerNames = Object.keys(idempotencyHeaders.shape)
+
 /** Returns `undefined` if the request has no key. @throws {RequestError} `bad-request` */
 export function readIdempotency(headers: IncomingHttpHeaders): CallRequest['idempotency'] {
-  if (headers['idempotency-key'] === undefined && headers['quorate-deadline'] === undefined) return undefined
-  const parsed = idempotencyHeaders.safeParse(headers)
-  if (!parsed.success) fail(parsed.error.issues.map(({ path, message }) => `${path} ${message}`).join('; '))
-  const { 'idempotency-key': key, 'quorate-deadline': deadline } = parsed.data
-  if (key === undefined) fail('quorate-deadline needs the header idempotency-key')
-  return { key, notAfterMs: deadline === undefined ? undefined : Number(deadline) }
+  if (headerNames.every((name) => headers[name] === undefined)) return undefined
+  const { data, error } = idempotencyHeaders.safeParse(headers)
+  if (error !== undefined) fail(error.issues.map(({ path, message }) => `${path} ${message}`).join('; '))
+  const toNumber = (digits: string | undefined) => (digits === undefined ? undefined : Number(digits))
+  return toIdempotency({
+    key: data['idempotency-key'],
+    client: data['quorate-client'],
+    sequence: toNumber(data['quorate-sequence']),
+    deadline: toNumber(data['quorate-deadline']),
+  })
+}
+
+const clientLengthMax = 64
+
+/** @throws {RequestError} `bad-request`: the options do not belong together */
+export function toIdempotency({ key, client, sequence, deadline }: CallOptions): CallRequest['idempotency'] {
+  if (client === undefined && sequence === undefined) {
+    if (key !== undefined) return { key, sequence, notAfterMs: deadline }
+    return deadline === undefined ? undefined : fail('A deadline needs an idempotency key, or a client id')
+  }
+  if (client === undefined || sequence === undefined || deadline === undefined || key !== undefined)
+    fail('Send a client id, a sequence number and a deadline together, and without an idempotency key')
+  if (client.length > clientLengthMax)
+    fail(`A client id must have at most ${clientLengthMax} characters (got ${client.length})`)
+  // No idempotency key has a space.
+  return { key: ` ${client}`, sequence, notAfterMs: deadline }
 }
 
 function fail(message: string): never {

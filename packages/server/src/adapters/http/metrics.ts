@@ -3,7 +3,7 @@ import type { Registry } from 'prom-client'
 import { Histogram } from 'prom-client'
 export type ObserveRequest = (method: string, route: string, status: number, durationMs: number) => void
 
-/** Measures all requests. Returns the function that counts a call of a batch as a request. */
+/** Measures all requests. Returns the function that counts a call on a WebSocket as a request. */
 export function measureRequests(app: FastifyInstance, registry: Registry): ObserveRequest {
   const requests = new Histogram({
     name: 'quorate_request_duration_seconds',

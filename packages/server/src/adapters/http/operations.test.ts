@@ -188,7 +188,7 @@ test('the OpenAPI document has the schemas of inputs, and the codes of rejection
   equal([properties.date, properties.bytes.format], [{ type: 'string', format: 'date-time' }, 'byte'])
   equal(
     parameters.map(({ name }: { name: string }) => name),
-    ['idempotency-key', 'quorate-deadline'],
+    ['idempotency-key', 'quorate-client', 'quorate-sequence', 'quorate-deadline'],
   )
   ok(
     responses[409].content['application/json'].schema.properties.error.properties.code.enum.includes(
@@ -259,7 +259,7 @@ export async function checkTypes(client: Connection<typeof notes>): Promise<unkn
   })
   // @ts-expect-error: the result is a number.
   const text: string = await client.submit.count()
-  for await (const { key } of client.watch.notes()) key satisfies string
+  for await (const changes of client.watch.notes()) for (const { key } of changes) key satisfies string
   for await (const keys of client.watch.keys('a')) keys satisfies string[]
   // @ts-expect-error: the event has no such property.
   for await (const { removed } of client.events()) return [removed]

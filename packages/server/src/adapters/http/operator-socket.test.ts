@@ -7,7 +7,7 @@ import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { NodeRequest } from '@quorate/client/base'
-import { errorOf, follow, Nodes, resultOf } from '@quorate/client/base'
+import { errorOf, Nodes, resultOf, ServiceCalls } from '@quorate/client/base'
 import { MemoryNetwork } from '@quorate/core'
 import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
@@ -58,8 +58,7 @@ test('only the owner of the socket can use it, and needs no token to be an opera
   const identity = { name: 'operator', role: 'operator', prefixes: null, isProven: true }
   equal(resultOf(await ask(context, 'GET', '/queries/admin/identity')), { result: identity })
   equal(resultOf(await ask(context, 'POST', '/value', { by: 5 })), { value: 5 })
-  const stop = new AbortController()
-  for await (const { data } of follow(context.client, '/watches/changes', stop.signal)) {
+  for await (const data of new ServiceCalls(context.client).watch('changes', undefined)) {
     equal(data, { value: 5 })
     break
   }

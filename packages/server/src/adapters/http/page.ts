@@ -8,7 +8,7 @@ import type { Routes } from './schemas.ts'
 
 /** The page uses only its own files. It may send requests to any node, because the node that served it may fail. */
 const policy =
-  "default-src 'self'; connect-src http: https:; img-src 'self' data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
+  "default-src 'self'; connect-src http: https: ws: wss:; img-src 'self' data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 
 const pageHeaders = {
   'cache-control': 'no-cache',

@@ -3,6 +3,7 @@
 
 import { type Codec, parseJson, placeholder, plainJson, typedJson } from '@quorate/client/base'
 import type { FastifyInstance, FastifyRequest, FastifySchemaCompiler } from 'fastify'
+import secureJson from 'secure-json-parse'
 import type { z } from 'zod'
 import { RequestError } from '../../errors.ts'
 import { hasTooManyValues, jsonValuesMax } from '../../overload/json-values.ts'
@@ -73,47 +74,36 @@ const compileValidator: FastifySchemaCompiler<z.ZodType> = (route) => {
 }
 
 /** Names only the first issues. A short body can have tens of thousands, and each can repeat a long key. */
-const describeIssues = (part: string, { issues }: z.ZodError): string =>
+export const describeIssues = (part: string, { issues }: z.ZodError): string =>
   issues
     .slice(0, 10)
     .map(({ path, message }) => `${part}/${path.join('/').slice(0, 200)} ${message.slice(0, 500)}`)
     .join(', ')
 
-type JsonParser = (
-  request: FastifyRequest,
-  body: string,
-  done: (error: Error | null, value?: unknown) => void,
-) => void
-
-/** Returns synchronous parsers for plain and typed JSON, by media type. */
-export function createJsonParsers(app: FastifyInstance): ReadonlyMap<string, JsonParser> {
-  const parse: JsonParser = app.getDefaultJsonParser('error', 'error')
-  const parsePlain: JsonParser = (request, body, done) => {
-    // Many clients announce JSON, but send no body.
-    if (body === '') return done(null)
-    parse(request, body, (error, value) => {
-      // Fastify would say that this body is not JSON.
-      const hasBadKey = error !== null && parseJson(body) !== null
-      done(hasBadKey ? new RequestError(400, 'bad-request', badKey) : error, value)
-    })
+/** Returns `undefined` for an empty body: many clients announce JSON, but send none. @throws {RequestError} */
+export function parseBody(codec: Codec, body: string): unknown {
+  if (body === '') return undefined
+  if (hasTooManyValues(body)) {
+    const message = `The body must have at most ${jsonValuesMax} JSON values. Split it into several requests`
+    throw new RequestError(413, 'body-too-large', message)
   }
-  return new Map([
-    [plainJson.mediaType, limitValues(parsePlain)],
-    [typedJson.mediaType, limitValues(app.getDefaultJsonParser('ignore', 'ignore'))],
-  ])
+  try {
+    return codec === typedJson ? JSON.parse(body) : secureJson.parse(body)
+  } catch {
+    return fail(parseJson(body) === null ? 'The body is not valid JSON' : badKey)
+  }
 }
 
-const limitValues =
-  (parse: JsonParser): JsonParser =>
-  (request, body, done) => {
-    if (!hasTooManyValues(body)) return parse(request, body, done)
-    const message = `The body must have at most ${jsonValuesMax} JSON values. Split it into several requests`
-    done(new RequestError(413, 'body-too-large', message))
-  }
-
-export function addJsonParser(app: FastifyInstance, { mediaType }: Codec): void {
-  const parse = createJsonParsers(app).get(mediaType) as JsonParser
-  app.addContentTypeParser<string>(mediaType, { parseAs: 'string' }, parse)
+export function addJsonParser(app: FastifyInstance, codec: Codec): void {
+  app.addContentTypeParser<string>(codec.mediaType, { parseAs: 'string' }, (_, body, done) => {
+    let parsed: unknown
+    try {
+      parsed = parseBody(codec, body)
+    } catch (error) {
+      return done(error as Error)
+    }
+    done(null, parsed)
+  })
 }
 
 const badKey = 'The body must not have the key __proto__, or the key prototype within constructor'

@@ -45,11 +45,8 @@ export class HttpPeer implements Peer {
   }
 }
 
-/** @param request a request, or a call of a batch @throws {RequestError} `bad-request` */
-export function readCall(
-  peer: Peer,
-  { headers, query, body }: Pick<FastifyRequest, 'headers' | 'query' | 'body'>,
-): CallRequest {
+/** @throws {RequestError} `bad-request` */
+export function readCall(peer: Peer, { headers, query, body }: FastifyRequest): CallRequest {
   const { stale = false, holdMs = 0 } = query as { readonly stale?: boolean; readonly holdMs?: number }
   return {
     peer,

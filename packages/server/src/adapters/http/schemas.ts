@@ -1,5 +1,6 @@
 // Schemas that the routes of all services share. The OpenAPI document is generated from them.
 
+import { holdMsMax } from '@quorate/client/base'
 import type {
   FastifyBaseLogger,
   FastifyInstance,
@@ -9,7 +10,6 @@ import type {
 } from 'fastify'
 import type { ZodTypeProvider } from 'fastify-type-provider-zod'
 import { z } from 'zod'
-import { holdMsMax } from '../../overload/limits.ts'
 import { strict } from '../../service/schemas.ts'
 
 /** The fastify application. It derives the types of requests and responses from their zod schemas. */

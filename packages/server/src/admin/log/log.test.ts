@@ -1,7 +1,7 @@
 // The log and past states over HTTP, for a service of two parts.
 
 import type { LogRecord } from '@quorate/client'
-import { follow, Nodes } from '@quorate/client/base'
+import { connectAdmin, Nodes } from '@quorate/client/base'
 import { combine, defineMachine, Rejection, Table } from '@quorate/core'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
@@ -196,16 +196,13 @@ test('a page has fewer changes if they are long, and the next page has the rest'
 test('new records are sent to readers', async (context) => {
   const { group } = context
   const nodes = new Nodes([group.url(2)], {})
-  for await (const { event, data, isFirst } of follow(
-    nodes,
-    '/watches/admin/log',
-    new AbortController().signal,
-  )) {
-    is(event, 'item')
-    if (isFirst) await group.node(1).replica.part('totals').submit.add(1)
-    const [record] = data['records'] as LogRecord[]
+  const watch = connectAdmin(nodes).watch.log()
+  await watch.start()
+  await group.node(1).replica.part('totals').submit.add(1)
+  for await (const data of watch) {
+    const [record] = data.records
     if (record === undefined) continue
-    equal([record.name, record.input, data['missed'], data['restarted']], ['add', 1, 0, false])
+    equal([record.name, record.input, data.missed, data.restarted], ['add', 1, 0, false])
     break
   }
   nodes.close()

@@ -2,7 +2,7 @@
 
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { accessSync, constants, readFileSync, statSync } from 'node:fs'
-import type { ClientOptions, Credentials } from '@quorate/client'
+import type { ClientOptions, TlsOptions } from '@quorate/client'
 import { type AnyCommand, InvalidArgumentError, Option, readEnvironment, UsageError } from './index.ts'
 
 interface GivenOptions {
@@ -79,7 +79,7 @@ export function addNodeOptions(command: AnyCommand, defaultUrl: string): void {
 }
 
 /** The arguments of a client. */
-export type NodeOptions = Pick<ClientOptions, 'urls' | 'reload' | keyof Credentials>
+export type NodeOptions = Pick<ClientOptions, 'urls' | 'token' | 'reloadTls' | 'webSocket' | keyof TlsOptions>
 
 /**
  * Returns the options of a client. The command line takes precedence over the environment. The client reads the files
@@ -90,26 +90,42 @@ export type NodeOptions = Pick<ClientOptions, 'urls' | 'reload' | keyof Credenti
 export function readNodeOptions(command: AnyCommand): NodeOptions {
   const { url: urls, ca, cert, key, token, tokenFile } = command.opts() as unknown as GivenOptions
   const isInFile = tokenFile !== undefined && command.getOptionValueSource('token') !== 'cli'
-  const read = (): Credentials => {
+  const readToken = (): string | undefined => {
     const found = isInFile ? readGivenFile(tokenFile).trim() : token
     if (found !== undefined && !/^[!-~]+$/.test(found))
       throw new UsageError(`The access token${isInFile ? ` in ${tokenFile}` : ''} must be a single word.`)
-    return { token: found, ca: ca === undefined ? undefined : readGivenFile(ca), ...readPair(cert, key) }
+    return found
   }
-  const reload = (): Credentials => {
-    try {
-      // A pipe or a terminal can be read only once.
-      const paths = [isInFile ? tokenFile : undefined, ca, cert, key]
-      if (!paths.every((path) => path === undefined || statSync(path, { bigint: true }).isFile())) return {}
-      const credentials = read()
-      if (credentials.ca !== undefined) new X509Certificate(credentials.ca)
-      return credentials
-    } catch {
-      // A file may be missing or incomplete while it is being replaced. The client then reports its original failure.
-      return {}
-    }
+  const readTls = (): TlsOptions => ({
+    ca: ca === undefined ? undefined : readGivenFile(ca),
+    ...readPair(cert, key),
+  })
+  const readValidTls = (): TlsOptions => {
+    const tls = readTls()
+    if (tls.ca !== undefined) new X509Certificate(tls.ca)
+    return tls
   }
-  return { urls, ...read(), reload }
+  const firstToken = readToken()
+  return {
+    urls,
+    token: isInFile ? () => readAgain([tokenFile], readToken) ?? firstToken : firstToken,
+    ...readTls(),
+    reloadTls: () => readAgain([ca, cert, key], readValidTls) ?? {},
+    // A command makes too few calls to gain from a WebSocket.
+    webSocket: false,
+  }
+}
+
+function readAgain<Value>(paths: readonly (string | undefined)[], read: () => Value): Value | undefined {
+  try {
+    // A pipe or a terminal can be read only once.
+    return paths.every((path) => path === undefined || statSync(path, { bigint: true }).isFile())
+      ? read()
+      : undefined
+  } catch {
+    // A file may be missing or incomplete while it is being replaced. The client then reports its original failure.
+    return undefined
+  }
 }
 
 function readPair(cert: string | undefined, key: string | undefined): Pick<NodeOptions, 'cert' | 'key'> {

@@ -1,23 +1,53 @@
 // Sends requests in browsers. `fetch` does not tell why a request has failed, so every such request may have arrived.
 
-import { type Message, NoResponse, type Reply, type Transport } from './transport.ts'
+import { webSocketPath } from './messages.ts'
+import {
+  describeClose,
+  type Message,
+  NoResponse,
+  type Reply,
+  type Transport,
+  type WebSocketConnection,
+  type WebSocketListener,
+} from './transport.ts'
 
 /** A browser does not tell the name of its host. */
 export const describeApplication = (_file?: string): string | undefined => undefined
 
-/** @throws {TypeError} `url` is not a URL of HTTP or HTTPS */
+/** @param url may be relative to the page, such as `/api` @throws {TypeError} `url` is not a URL of HTTP or HTTPS */
 export function openTransport(url: string): Transport {
-  const { protocol, origin, pathname } = new URL(url)
+  const { protocol, origin, pathname } = new URL(url, (globalThis as { location?: URL }).location?.href)
   if (!['http:', 'https:'].includes(protocol))
     throw new TypeError(`In a browser, the URL of a node must start with http: or https: (got '${url}')`)
   const root = origin + pathname.replace(/\/$/, '')
   return {
     send(message) {
       const end = new AbortController()
-      return { reply: send(root, message, end.signal), abort: (reason) => end.abort(reason) }
+      return {
+        reply: send(root, message, end.signal),
+        isSent: () => true,
+        abort: (reason) => end.abort(reason),
+      }
     },
+    openWebSocket: (listener) => openWebSocket(root.replace(/^http/, 'ws') + webSocketPath, listener),
     // The browser owns the connections.
     close() {},
+  }
+}
+
+function openWebSocket(url: string, { received, closed }: WebSocketListener): WebSocketConnection {
+  let socket: WebSocket | undefined
+  try {
+    socket = new WebSocket(url)
+    socket.onmessage = ({ data }) => received(`${data}`)
+    socket.onclose = ({ code, reason }) => closed(describeClose(code, reason))
+  } catch (error) {
+    // The runtime has no WebSockets, or the page's security policy forbids them.
+    queueMicrotask(() => closed(`${error}`))
+  }
+  return {
+    send: (frame) => void (socket?.readyState === WebSocket.OPEN && socket.send(frame)),
+    close: () => socket?.close(),
   }
 }
 

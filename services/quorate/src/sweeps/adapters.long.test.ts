@@ -1,11 +1,11 @@
-// Sends each call of the OpenAPI document to two equal groups: alone to one, and in a batch to the other. The responses,
+// Sends each call of the OpenAPI document to two equal groups: over HTTP to one, and on a WebSocket to the other. The responses,
 // the audits and the metrics must be equal.
 
-import type { CallResponse } from '@quorate/client/base'
 import { DevGroup } from '@quorate/server'
 import { test } from 'uvu'
-import { equal, is, ok } from 'uvu/assert'
+import { equal, ok } from 'uvu/assert'
 import { fieldsOf, type Parts, type Route, readRoutes, sampleOf } from '../../../../test/support/openapi.ts'
+import { RawSocket, toOptions } from '../../../../test/support/raw-socket.ts'
 import { RecordingLog } from '../../../../test/support/recording-log.ts'
 import { service } from '../serve.ts'
 import { prefixesOf } from './neighbours.test-support.ts'
@@ -39,14 +39,12 @@ async function openGroup() {
     const response = await fetch(nodes.url(1) + path, request)
     return [response.status, await response.text()]
   }
+  const socket = await RawSocket.open(nodes.url(1))
   return {
     url: nodes.url(1),
     send,
-    async sendInBatch(token: string, call: Call): Promise<CallResponse> {
-      const body = JSON.stringify({ calls: [call] })
-      const [status, text] = await send(token, { method: 'POST', path: '/batch', headers: json, body })
-      return status === 200 ? JSON.parse(text).responses[0] : 'not-run'
-    },
+    call: (token: string, { path, body, headers }: Call) =>
+      socket.call(path, { token, body, options: toOptions(headers) }),
     rejections,
     /** Returns the audit of the last call if it was an action. Otherwise, adds it to `rejections`. */
     takeAction(): object[] {
@@ -85,45 +83,40 @@ function* callsOf({ method, template: path, schema }: Route): Iterable<Call> {
     if (place[0] === 'body' && place.length <= 2) yield call(fill([], 'app/thing'))
 }
 
-/** Drops the clock readings, and the tags that hash them. */
-const normalize = (response: CallResponse): unknown =>
-  typeof response === 'string'
-    ? response
-    : [
-        response[0],
-        JSON.parse(response[1].replaceAll(/\b\d{13}(\.\d+)?/g, '0'), (key, part) =>
-          key === 'tag' ? '' : part,
-        ),
-      ]
+/** Drops the clock readings, and the tags that hash them. A message about a header has the option's name. */
+const normalize = ([status, body]: [number, string]): unknown => [
+  status,
+  JSON.parse(
+    body.replaceAll(/\b\d{13}(\.\d+)?/g, '0').replace('options/key', 'idempotency-key'),
+    (key, part) => (key === 'tag' ? '' : part),
+  ),
+]
 
-test('a call has the same response, audit and metrics in a batch as alone', async () => {
-  await using single = await openGroup()
-  await using batched = await openGroup()
+test('a call has the same response, audit and metrics on a WebSocket as over HTTP', async () => {
+  await using plain = await openGroup()
+  await using upgraded = await openGroup()
   const statuses = new Set<unknown>()
   let actions = 0
-  for (const group of [single, batched]) group.takeAction()
-  for (const route of await readRoutes(single.url)) {
+  for (const group of [plain, upgraded]) group.takeAction()
+  for (const route of await readRoutes(plain.url)) {
     const { method, template: path } = route
-    if (method !== 'POST' || !/^\/(commands|queries)\/(locks|store|jobs|admin\/time$)/.test(path)) {
-      is(await batched.sendInBatch('root', { method, path, headers: {}, body: undefined }), 'not-run', path)
-      continue
-    }
+    if (method !== 'POST' || !/^\/(commands|queries)\/(locks|store|jobs|admin\/time$)/.test(path)) continue
     for (const token of Object.keys(identities))
       for (const call of callsOf(route)) {
-        const [alone, inBatch] = await Promise.all([
-          single.send(token, call),
-          batched.sendInBatch(token, call),
-        ])
-        const audit = single.takeAction()
-        equal([token, call, normalize(inBatch), batched.takeAction()], [token, call, normalize(alone), audit])
-        statuses.add(alone[0])
+        const [overHttp, onSocket] = await Promise.all([plain.send(token, call), upgraded.call(token, call)])
+        const audit = plain.takeAction()
+        equal(
+          [token, call, normalize(onSocket), upgraded.takeAction()],
+          [token, call, normalize(overHttp), audit],
+        )
+        statuses.add(overHttp[0])
         actions += audit.length
       }
   }
-  equal(await batched.countRequests(), await single.countRequests())
+  equal(await upgraded.countRequests(), await plain.countRequests())
   // Later rejections are omitted until a minute ends, which is not at the same call in both groups.
-  equal(batched.rejections.slice(0, 10), single.rejections.slice(0, 10))
-  ok(actions > 0 && single.rejections.length > 0 && (await single.countRequests()).length > 100)
+  equal(upgraded.rejections.slice(0, 10), plain.rejections.slice(0, 10))
+  ok(actions > 0 && plain.rejections.length > 0 && (await plain.countRequests()).length > 100)
   for (const status of [200, 400, 403, 404, 410, 422]) ok(statuses.has(status), `${status}`)
 })
 

@@ -1,0 +1,208 @@
+// Watches and events as their callers see them: whole commands, without a gap, across any number of connections.
+
+import type { CallRequest } from './calls.ts'
+import { ServiceError } from './errors.ts'
+import { follow, type ServiceEvent } from './event-stream.ts'
+import { type Nodes, pause } from './nodes.ts'
+import type { Codec } from './values.ts'
+
+/** The values of a watch, or the events of a machine. It starts when it is first read. */
+export interface Stream<Value> extends AsyncIterableIterator<Value, void> {
+  /**
+   * Starts the stream now. Once this has resolved, it reports each later command. Read it then, or call `return`.
+   *
+   * @throws {ServiceError} the service rejects the stream, or no node responds
+   */
+  start(): Promise<void>
+  /** Closes the stream, as leaving a loop does. */
+  return(): Promise<IteratorResult<Value, void>>
+}
+
+export interface StreamOptions {
+  /** Stops the iteration, which then throws the signal's reason. Leaving the loop stops it, too. */
+  readonly signal?: AbortSignal | undefined
+  /** Called with the URL of the node when the stream starts, and each time it continues after a lost connection. */
+  onOpen?(url: string): void
+}
+
+export interface WatchOptions<Input = unknown, Value = unknown> extends StreamOptions {
+  /**
+   * Called if no node can continue the watch without a gap. The watch then yields the current state again. For a table,
+   * that list starts with the deletions that were missed, so a copy of the table becomes right even without this function.
+   */
+  onStartOver?(): void
+  /**
+   * Returns the input with which a watch with a feed continues after a lost connection. Default: the first input.
+   * Watches of the state need none.
+   *
+   * @param last the value that was yielded last
+   */
+  resume?(last: Value): Input
+}
+
+/** An entry of a table was added or changed. If it was deleted, `after` is `undefined`. */
+export interface Change<Value = unknown> {
+  readonly key: string
+  readonly after: Value | undefined
+}
+
+/** One event of a stream. `name` is `change` for a table, and otherwise `value`, `event` or `item`. */
+interface Item {
+  readonly name: string
+  readonly data: unknown
+}
+
+/**
+ * If a node lacks the entries after a stream's position, the others are asked. While some do not respond, this is
+ * repeated so often, because they may have the entries.
+ */
+const roundsMax = 5
+
+export interface Source {
+  readonly nodes: Nodes
+  readonly codec: Codec
+  request(input: unknown): CallRequest
+}
+
+export const watch = (source: Source, input: unknown, options: WatchOptions = {}): Stream<unknown> =>
+  toStream(readWatch(source, input, options))
+
+export const events = (source: Source, options: StreamOptions = {}): Stream<unknown> =>
+  toStream(readEvents(source, options))
+
+/** @param values yields one extra value first, when the stream has started */
+function toStream<Value>(values: AsyncGenerator<Value, void>): Stream<Value> {
+  let started: Promise<void> | undefined
+  const start = (): Promise<void> => {
+    started ??= values.next().then(() => {})
+    return started
+  }
+  return {
+    start,
+    next: () => start().then(() => values.next()),
+    return: () => values.return(),
+    [Symbol.asyncIterator]() {
+      return this
+    },
+  }
+}
+
+async function* readEvents(source: Source, options: StreamOptions): AsyncGenerator<unknown, void> {
+  let hasStarted = false
+  for await (const items of readItems(source, () => undefined, options, false)) {
+    if (items === null) continue
+    // Only with its first position can the stream resume after a lost connection.
+    if (!hasStarted) yield
+    hasStarted = true
+    for (const { data } of items) yield data
+  }
+}
+
+async function* readWatch(
+  source: Source,
+  input: unknown,
+  options: WatchOptions,
+): AsyncGenerator<unknown, void> {
+  const { onStartOver, resume } = options
+  const values = new WatchValues()
+  const nextInput = (): unknown => (values.last && resume ? resume(values.last.data) : input)
+  for (let hasStarted = false; ; values.isFirst = true)
+    try {
+      for await (const items of readItems(source, nextInput, options, hasStarted)) {
+        if (!hasStarted) yield
+        hasStarted = true
+        yield* values.add(items)
+      }
+    } catch (error) {
+      if (!values.canStartOver(error)) throw error
+      onStartOver?.()
+    }
+}
+
+/** Turns the items of a watch into its values. */
+class WatchValues {
+  /** True until the items that describe the current state have arrived. */
+  isFirst = true
+  last: Item | undefined
+  /** Keys of the table, as far as the caller knows. */
+  readonly #keys = new Set<string>()
+
+  add(items: readonly Item[] | null): readonly unknown[] {
+    if (items === null) return []
+    const { isFirst } = this
+    this.isFirst = false
+    this.last = items.at(-1) ?? this.last
+    const values = items.map(({ data }) => data)
+    // Only an empty table has a first position without an item.
+    const isTable = items[0] === undefined ? isFirst : items[0].name === 'change'
+    if (!isTable) return values
+    const changes = isFirst ? this.#addMissedDeletions(values as Change[]) : (values as Change[])
+    for (const { key, after } of changes)
+      if (after === undefined) this.#keys.delete(key)
+      else this.#keys.add(key)
+    return [changes]
+  }
+
+  /** Returns whether no node has the entries after the position, or the position belongs to another log or version. */
+  canStartOver(error: unknown): boolean {
+    // A watch with a feed has no position to drop, so the same request would fail again.
+    const hasPosition = !this.isFirst && this.last?.name !== 'item'
+    return (
+      error instanceof ServiceError &&
+      (error.code === 'superseded' || (error.code === 'too-old' && hasPosition))
+    )
+  }
+
+  #addMissedDeletions(rows: readonly Change[]): readonly Change[] {
+    for (const { key } of rows) this.#keys.delete(key)
+    return [...Array.from(this.#keys, (key) => ({ key, after: undefined })), ...rows]
+  }
+}
+
+/**
+ * Yields `null` whenever a stream opens, and its items each time that they lead to a position. After a lost connection,
+ * continues from the last position. The first items describe the current state.
+ *
+ * @param isPatient whether to wait without a limit for the first stream, too
+ */
+async function* readItems(
+  { nodes, codec, request }: Source,
+  input: () => unknown,
+  { signal = new AbortController().signal, onOpen }: StreamOptions,
+  isPatient: boolean,
+): AsyncGenerator<readonly Item[] | null, void> {
+  let position: string | undefined
+  let rounds = 0
+  const items: Item[] = []
+  const next = (): CallRequest => {
+    const made = request(input())
+    made.call.position = position
+    made.stays = true
+    return made
+  }
+  /** Returns what is complete with this event. */
+  const add = ({ event, data, id, node }: ServiceEvent): readonly Item[] | null | undefined => {
+    if (event === 'open') {
+      items.length = rounds = 0
+      onOpen?.(node.url)
+      return null
+    }
+    if (event === 'position') position = id
+    else if (event !== 'missed') items.push({ name: event, data: codec.decode(data) })
+    // A watch with a feed has no positions, so each of its items stands alone.
+    return event === 'position' || event === 'item' ? items.splice(0) : undefined
+  }
+  for (;;) {
+    const retry = (isPatient || position !== undefined) && { untilMs: Number.POSITIVE_INFINITY }
+    try {
+      for await (const event of follow(nodes, next, signal, { ...retry, tryOthersOn: ['too-old'] })) {
+        const complete = add(event)
+        if (complete !== undefined) yield complete
+      }
+    } catch (error) {
+      const isTooOld = error instanceof ServiceError && error.code === 'too-old'
+      if (!isTooOld || nodes.problems === '' || ++rounds === roundsMax) throw error
+      await pause(100, signal)
+    }
+  }
+}

@@ -1,0 +1,244 @@
+// The protections of a WebSocket. dispatch/guarantees.test.ts has those that all adapters share.
+
+import { once } from 'node:events'
+import { get } from 'node:http'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { connect } from '@quorate/client'
+import { defineMachine } from '@quorate/core'
+import { suite } from 'uvu'
+import { equal, is, match, ok } from 'uvu/assert'
+import { z } from 'zod'
+import { countPolls } from '../../../../../test/support/count-polls.ts'
+import { RawSocket } from '../../../../../test/support/raw-socket.ts'
+import { waitUntil } from '../../../../../test/support/wait-until.ts'
+import { patientLimits } from '../../counter.test-support.ts'
+import { DevGroup, defineService, operationsOf, query } from '../../index.ts'
+
+const machine = defineMachine({
+  name: 'counter',
+  version: 1,
+  initial: () => ({ count: 0 }),
+  inputs: { add: z.void() },
+  reducers: { add: (state) => ++state.count },
+})
+const define = operationsOf<typeof machine>()
+const plain = { role: 'reader', input: z.void(), result: z.unknown() } as const
+const gates: (() => void)[] = []
+const seen = { items: 0, streams: 0 }
+
+function openGates(): void {
+  for (const open of gates.splice(0)) open()
+}
+
+const service = defineService({
+  machine,
+  commands: { add: 'client' },
+  queries: {
+    text: query(z.int(), (_, length) => 'x'.repeat(length)),
+    gated: define.query({ ...plain, run: () => new Promise<void>((open) => gates.push(open)) }),
+    never: define.query({ ...plain, waits: true, run: (_, call) => call.until(() => false, Boolean) }),
+  },
+  watches: {
+    endless: define.watch({
+      ...plain,
+      open(_, call) {
+        seen.streams += 1
+        call.defer(() => seen.streams--)
+        return () => [`${seen.items++}`.padEnd(10_000, '€')]
+      },
+    }),
+  },
+})
+
+const test = suite('WebSocket')
+const openGroup = (options = {}) => DevGroup.open(service, { log: null, limits: patientLimits, ...options })
+const patient = { responseTimeoutMs: 60_000, deadlineMs: 60_000 }
+const waits = { options: { holdMs: 50_000 } }
+let group: DevGroup<typeof machine>
+
+test.before(async () => {
+  group = await openGroup({ allowedHosts: ['app.example'] })
+})
+test.after.each(openGates)
+test.after(() => group.close())
+
+async function until(isDone: () => boolean | Promise<boolean>): Promise<void> {
+  await waitUntil(isDone)
+  ok(await isDone(), `${isDone}`)
+}
+
+test('a foreign page gets no connection, and a foreign host name needs a token', async () => {
+  for (const origin of ['http://evil.example', 'null', 'http://127.0.0.1:1'])
+    match(await RawSocket.open(group.url(1), { origin }).then(String, String), '403')
+  for (const origin of [group.url(1), group.url(2), 'https://app.example']) {
+    using socket = await RawSocket.open(group.url(1), { origin })
+    is((await socket.call('/commands/add'))[0], 200)
+  }
+  using rebound = await RawSocket.open(group.url(1), {
+    origin: 'http://evil.example',
+    headers: { host: 'evil.example' },
+  })
+  is(
+    (await rebound.call('/commands/add', { token: await group.createToken('ann', { role: 'client' }) }))[0],
+    200,
+  )
+  is((await rebound.call('/commands/add'))[0], 403)
+})
+
+test('a request that offers another upgrade is served as HTTP', async () => {
+  const headers = { connection: 'upgrade', upgrade: 'h2c' }
+  const [response] = await once(
+    get(`${group.url(1)}/queries/admin/time`, { headers, agent: false }),
+    'response',
+  )
+  is(response.destroy().statusCode, 200)
+})
+
+test('a revocation or an expiry ends the waits and streams of its token, and no others', async () => {
+  await using secure = await openGroup({ insecure: false })
+  using socket = await RawSocket.open(secure.url(1))
+  const other = await secure.createToken('bob', { role: 'client' })
+  const kept = await socket.begin('/watches/admin/status', { token: other })
+  for (const expiresAtMs of [null, Date.now() + 3_000]) {
+    const token = await secure.createToken('ann', { role: 'client', expiresAtMs })
+    const waiting = socket.call('/queries/never', { token, ...waits })
+    const { body } = await socket.begin('/watches/endless', { token })
+    const ended = once(body.resume(), 'end')
+    if (expiresAtMs === null) await secure.node(2).service.identities.revoke('ann')
+    await ended
+    // On a slow host, the token may expire before the call arrives.
+    ok([0, 401].includes((await waiting)[0]))
+    is((await socket.call('/commands/add', { token }))[0], 401)
+  }
+  equal([kept.body.writable, seen.streams, await countPolls(secure.node(1))], [true, 0, 0])
+})
+
+test('a message that breaks the protocol closes the connection, and an invalid call fails alone', async () => {
+  const call = '["call",1,"/queries/never"]'
+  const frames = [
+    '',
+    '{}',
+    '["call",0,"/"]',
+    '["call",1,7]',
+    `${call}\x1e${call}`,
+    '["read",1,-1]',
+    '["token",5]',
+  ]
+  for (const frame of [
+    ...frames,
+    Array(257).fill('["ping"]').join('\x1e'),
+    `["token","${'x'.repeat(17_000)}"]`,
+    'x'.repeat(140_000),
+  ]) {
+    using socket = await RawSocket.open(group.url(1))
+    socket.webSocket.send(frame)
+    is(await socket.closed, frame.length > 128 * 1024 ? 1009 : 1008, frame.slice(0, 50))
+  }
+  using socket = await RawSocket.open(group.url(1))
+  for (const options of [{ other: 1 }, { stale: true }, { holdMs: 5 }, { client: 'a' }, { deadline: 1 }, []])
+    is((await socket.call('/commands/add', { options }))[0], 400)
+  for (const body of ['{', '{"__proto__":1}']) is((await socket.call('/queries/text', { body }))[0], 400)
+  is((await socket.call('/queries/text', { body: '1'.padEnd(70_000) }))[0], 413)
+  is((await socket.call('/metrics'))[0], 404)
+})
+
+test('a short response overtakes a long one, of which only a window is on the way', async () => {
+  using socket = await RawSocket.open(group.url(1), { autoPong: false })
+  const pings: Buffer[] = []
+  socket.webSocket.on('ping', (data) => pings.push(data))
+  const long = socket.call('/queries/text', { body: '5000000' })
+  await until(() => pings.length >= 4)
+  for (let round = 0; round < 20; round++) is((await socket.call('/commands/add'))[0], 200)
+  ok(socket.heads.filter(([type]) => type === 'part').length <= 17)
+  socket.webSocket.on('ping', (data) => socket.webSocket.pong(data)).pong(pings.at(-1))
+  is(JSON.parse((await long)[1]).result.length, 5_000_000)
+})
+
+test('an unread watch stops, delays no call, and continues without a gap', async () => {
+  await using client = connect<typeof service>(group.url(1), patient)
+  seen.items = 0
+  const watch = client.watch.endless()
+  await watch.start()
+  for (let round = 0; round < 50; round++) is((await client.query.text(50_000)).length, 50_000)
+  ok(seen.items < 20, `${seen.items}`)
+  for (let item = 0; item < 100; item++) ok((await watch.next()).value === `${item}`.padEnd(10_000, '€'))
+  await watch.return()
+  await until(() => seen.streams === 0)
+})
+
+test('the calls of one turn share a connection and an entry, and an abort ends a wait', async () => {
+  const { app, replica } = group.node(1)
+  await using client = connect<typeof service>(group.url(1), patient)
+  await client.submit.add()
+  const requests: unknown[] = []
+  app.server.on('request', ({ url }) => requests.push(url))
+  const stop = new AbortController()
+  const before = replica.status.applied
+  const waiting = client.query.never(undefined, { holdMs: 50_000, signal: stop.signal }).catch(String)
+  is(new Set(await Promise.all(Array.from({ length: 100 }, () => client.submit.add()))).size, 100)
+  ok(replica.status.applied - before < 50)
+  equal([requests, await countPolls(group.node(1))], [[], 1])
+  stop.abort('enough')
+  is(await waiting, 'enough')
+  await until(async () => (await countPolls(group.node(1))) === 0)
+})
+
+test('calls beyond the budget wait, also after cancellations, and another client is served', async () => {
+  const token = await group.createToken('greedy', { role: 'client' })
+  await using greedy = connect<typeof service>(group.url(1), { ...patient, token })
+  await using other = connect<typeof service>(group.url(1), patient)
+  await greedy.submit.add()
+  const stop = new AbortController()
+  const ask = (signal?: AbortSignal) =>
+    Array.from({ length: 1_500 }, () => greedy.query.gated(undefined, { signal }))
+  const cancelled = Promise.allSettled(ask(stop.signal))
+  await until(() => gates.length === 1_500)
+  stop.abort()
+  await cancelled
+  const calls = Promise.all(ask())
+  await until(() => gates.length > 1_900)
+  await Promise.all([other.submit.add(), other.submit.add(), sleep(200)])
+  const running = gates.length
+  ok(running <= 2_048, `${running}`)
+  openGates()
+  await until(() => gates.length === 3_000 - running)
+  openGates()
+  await calls
+})
+
+test('a client that reads gets each of many long responses at its first attempt', async () => {
+  using socket = await RawSocket.open(group.url(1))
+  const calls = Array.from(
+    { length: 2_500 },
+    async () => (await socket.call('/queries/text', { body: '20000' }))[0],
+  )
+  equal(new Set(await Promise.all(calls)), new Set([200]))
+})
+
+test('a node that shuts down says so, completes its calls, and then closes', async () => {
+  await using ending = await openGroup()
+  using socket = await RawSocket.open(ending.url(1))
+  const calls = Promise.all([socket.call('/queries/gated'), socket.call('/queries/never', waits)])
+  await socket.begin('/watches/admin/status')
+  const closed = ending.node(1).app.close()
+  await until(() => socket.heads.some(([type]) => type === 'closing'))
+  await sleep(300)
+  openGates()
+  equal(await calls, [
+    [200, '{}'],
+    [200, '{"result":false}'],
+  ])
+  is(await socket.closed, 1001)
+  await closed
+})
+
+test('a node closes a connection that is idle, or whose client has died', async () => {
+  await using strict = await openGroup({ unreadMs: 1_500 })
+  using idle = await RawSocket.open(strict.url(1))
+  using dead = await RawSocket.open(strict.url(1), { autoPong: false })
+  await dead.begin('/watches/endless')
+  await Promise.all([idle.closed, dead.closed])
+  await until(() => seen.streams === 0)
+})
+
+test.run()

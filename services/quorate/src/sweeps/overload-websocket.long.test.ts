@@ -1,0 +1,3 @@
+import { sweepAttacks } from './overload.test-support.ts'
+
+sweepAttacks('websocket')

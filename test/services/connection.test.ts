@@ -1,0 +1,202 @@
+// What a client promises about its connection, over a WebSocket and over plain HTTP.
+
+import { setTimeout as sleep } from 'node:timers/promises'
+import { type ConnectOptions, connect } from '@quorate/client'
+import { declareEvents, defineMachine, Table } from '@quorate/core'
+import { DevGroup, defineService, operationsOf, query } from '@quorate/server'
+import { suite } from 'uvu'
+import { equal, is, match, ok } from 'uvu/assert'
+import { z } from 'zod'
+import { Relay } from '../support/relay.ts'
+import { waitUntil } from '../support/wait-until.ts'
+
+const machine = defineMachine({
+  name: 'bank',
+  version: 1,
+  initial: () => ({ count: 0, accounts: new Table<number>() }),
+  limits: { idempotencyBytesMax: 20_000 },
+  events: declareEvents<number>(),
+  inputs: { count: z.void(), split: z.int() },
+  reducers: {
+    count(state, _, ctx) {
+      ctx.emit(++state.count)
+      return state.count
+    },
+    split({ accounts }, share) {
+      accounts.set('a', share)
+      accounts.set('b', 100 - share)
+    },
+  },
+})
+
+const define = operationsOf<typeof machine>()
+
+/** The calls that have started, and wait for the test. */
+const gates: (() => void)[] = []
+const awaitGate = (): Promise<void> => new Promise((open) => gates.push(open))
+const gated = { role: 'client', input: z.void(), result: z.int() } as const
+
+function openGates(): number {
+  return gates.splice(0).map((open) => open()).length
+}
+
+const service = defineService({
+  machine,
+  // A token is a name, and perhaps the time of its expiry.
+  authenticate(token) {
+    const [name = '', expiry = '9e15'] = token.split('/')
+    return Number(expiry) > Date.now() ? { name, expiresAtMs: Number(expiry) } : null
+  },
+  commands: {
+    count: 'client',
+    split: 'client',
+    slow: define.command({ ...gated, run: (_, call) => awaitGate().then(() => call.submit.count()) }),
+  },
+  queries: {
+    total: ({ count }) => count,
+    text: query(z.int(), (_, length) => `x${'😀'.repeat(length / 2)}`),
+    length: query(z.string(), (_, text) => text.length),
+    slowRead: define.query({ ...gated, run: () => awaitGate().then(() => 7) }),
+  },
+  watches: { accounts: ({ accounts }) => accounts, count: ({ count }) => count },
+  events: 'client',
+})
+
+for (const webSocket of [true, false]) {
+  const test = suite(webSocket ? 'over a WebSocket' : 'over HTTP')
+  let group: DevGroup<typeof machine>
+  let users = 0
+  const open = (options: ConnectOptions = {}, urls = [group.url(1)]) =>
+    connect<typeof service>(urls, { webSocket, token: `${users++}`, responseTimeoutMs: 60_000, ...options })
+
+  test.before(async () => {
+    group = await DevGroup.open(service, { log: null, insecure: false })
+  })
+  test.after.each(() => void openGates())
+  test.after(() => group.close())
+
+  test('a call does not wait for a slow neighbour', async () => {
+    await using client = open()
+    const slow = client.query.slowRead()
+    is(await client.query.total(undefined, { signal: AbortSignal.timeout(10_000) }), 0)
+    await waitUntil(() => openGates() === 1)
+    is(await slow, 7)
+  })
+
+  test('a slow call runs once, although it takes longer than `responseTimeoutMs`', async () => {
+    await using client = open({ responseTimeoutMs: 1_500 })
+    await client.submit.count()
+    const slow = Promise.allSettled([client.query.slowRead(), client.submit.slow()])
+    await sleep(2_500)
+    is(openGates(), 2)
+    equal(
+      (await slow).map(({ status }) => status),
+      ['fulfilled', 'fulfilled'],
+    )
+  })
+
+  test('a call leaves a node that hangs, and its late response still counts', async () => {
+    const relay = await Relay.open(group.url(1))
+    await using client = open({ responseTimeoutMs: 1_000 }, [relay.url, group.url(2)])
+    const slow = client.query.slowRead()
+    await waitUntil(() => gates.length === 1)
+    relay.hang()
+    await waitUntil(() => gates.length === 2)
+    relay.goOn()
+    gates[0]?.()
+    is(await Promise.race([slow, sleep(10_000, 'discarded', { ref: false })]).finally(() => relay.close()), 7)
+  })
+
+  test('a call that never ends fails at its deadline', async () => {
+    await using client = open({ responseTimeoutMs: 200, deadlineMs: 500 })
+    is(await client.query.slowRead().catch(({ code }) => code), 'unavailable')
+  })
+
+  test('outcomes do not pile up, even while a command waits and another was abandoned', async () => {
+    await using client = open()
+    const before = await client.query.total()
+    const stop = new AbortController()
+    const slow = Promise.allSettled([
+      client.submit.slow(),
+      client.submit.slow(undefined, { signal: stop.signal }),
+    ])
+    await waitUntil(() => gates.length === 2)
+    stop.abort()
+    for (let round = 0; round < 20; round++)
+      await Promise.all(Array.from({ length: 10 }, () => client.submit.count()))
+    openGates()
+    equal(
+      (await slow).map(({ status }) => status),
+      ['fulfilled', 'rejected'],
+    )
+    await waitUntil(() => group.node(1).replica.state.count === before + 202)
+  })
+
+  test('a token that is new each time prevents neither a failover nor a failure', async () => {
+    let issued = 0
+    await using valid = open({ token: async () => `ann/${9e15 + issued++}` }, [
+      'http://127.0.0.1:1',
+      group.url(2),
+    ])
+    await Promise.all([valid.submit.count(), valid.query.total()])
+    is(issued, 1)
+    await using expired = open({ token: async () => `ann/${issued++}` })
+    is(await expired.query.total().catch(({ code }) => code), 'unauthorized')
+    is(issued, 3)
+  })
+
+  test('a token function that fails is called again, and one that hangs does not outlast the deadline', async () => {
+    let calls = 0
+    await using flaky = open({ token: async () => (calls++ < 2 ? Promise.reject(new Error('down')) : 'bob') })
+    await flaky.submit.count()
+    await using hung = open({ token: () => new Promise(() => {}), responseTimeoutMs: 100, deadlineMs: 200 })
+    const error = await hung.submit.count().catch((error) => error)
+    equal([error.code, error.outcome], ['unavailable', 'unapplied'])
+    match(error.message, 'token')
+  })
+
+  test('a watch survives the expiry of its token', async () => {
+    let issued = 0
+    await using watcher = open({ token: () => (issued++ === 0 ? `cat/${Date.now() + 500}` : 'cat') })
+    await using writer = open()
+    const watch = watcher.watch.count()
+    await watch.next()
+    const next = watch.next()
+    await waitUntil(() => issued === 2)
+    is(await writer.submit.count(), (await next).value)
+  })
+
+  test('the watch of a table yields its initial load, and then whole commands', async () => {
+    await using client = open()
+    const watch = client.watch.accounts()
+    const rows = (share: number) => [
+      { key: 'a', after: share },
+      { key: 'b', after: 100 - share },
+    ]
+    equal((await Promise.race([watch.next(), sleep(10_000, null, { ref: false })]))?.value, [])
+    for (const share of [50, 70]) {
+      await client.submit.split(share)
+      equal((await watch.next()).value, rows(share))
+    }
+    equal((await client.watch.accounts().next()).value, rows(70))
+  })
+
+  test('a stream that has started misses no event', async () => {
+    await using client = open()
+    for (let round = 0; round < 40; round++) {
+      const events = client.events()
+      await events.start()
+      is(await client.submit.count(), (await events.next()).value)
+      await events.return()
+    }
+  })
+
+  test('long inputs and results arrive intact', async () => {
+    await using client = open()
+    for (const length of [0, 1_000, 32_000, 60_000]) is(await client.query.length('x'.repeat(length)), length)
+    for (const length of [1_000, 16_384, 1_000_000])
+      ok((await client.query.text(length)) === `x${'😀'.repeat(length / 2)}`)
+  })
+
+  test.run()
+}
