@@ -1,8 +1,11 @@
 // Checks linearizable reads beside a workload that has none. Each node writes and reads one key of the store.
+// Meanwhile, connections break, and no put may be applied twice.
 
+import { randomUUID } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { ServiceError, StoreClient } from '@quorate/client'
 import type { Journal } from '@quorate/testkit'
+import { breakConnections } from './broken-connections.ts'
 
 const key = 'nemesis/fresh-reads'
 const readPauseMs = 100
@@ -19,10 +22,12 @@ export class FreshReads {
 
   /** @param urls the operator's socket of each node, which no partition cuts */
   constructor(urls: readonly string[], journal: Journal) {
+    breakConnections()
     this.#journal = journal
     this.#clients = urls.map((url) => new StoreClient({ urls: [url] }))
     for (const [place, client] of this.#clients.entries()) {
       void this.#repeat(writePauseMs, () => client.put(key, ''))
+      void this.#repeat(writePauseMs, () => this.#create(client))
       void this.#repeat(readPauseMs, () => this.#read(client, place + 1))
     }
   }
@@ -30,6 +35,16 @@ export class FreshReads {
   async close(): Promise<void> {
     this.#isClosed = true
     for (const client of this.#clients) await client.close()
+  }
+
+  /** If the group applied a repeated put again, its condition would fail. */
+  async #create(client: StoreClient): Promise<number> {
+    const name = `${key}/${randomUUID()}`
+    await client.put(name, '', { condition: 'absent' }).catch((error) => {
+      if (error.code !== 'revision-mismatch') throw error
+      this.#journal.addViolation(`The put of '${name}' was applied twice.`)
+    })
+    return 0
   }
 
   async #read(client: StoreClient, nodeid: number): Promise<number> {

@@ -5,6 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { type Lock, LockClient, ServiceError, type Session } from '@quorate/client'
 import { instantMs } from '@quorate/testkit/nemesis'
 import { Random } from '@quorate/testkit/simulation'
+import { breakConnections } from '../broken-connections.ts'
 import type { ClientMessage, ClientSettings, Order } from './messages.ts'
 
 const sessionsAtOnce = 3
@@ -28,6 +29,7 @@ const sliceMs = 15_000
 const locksAt = (atMs: number): string[] => names.map((name) => `${Math.floor(atMs / sliceMs)}/${name}`)
 
 const { name, seed, urls, isDeaf } = JSON.parse(process.argv[2] ?? '') as ClientSettings
+breakConnections()
 const client = new LockClient({ urls, responseTimeoutMs: 500 })
 let isResting = false
 let operations = 0

@@ -23,8 +23,9 @@ const leaseSeconds = 4
 /** gRPC's code for a put whose lease has expired. */
 const notFound = 5
 
-/** gRPC's codes `CANCELLED`, `DEADLINE_EXCEEDED`, `INTERNAL` (a reset stream) and `UNAVAILABLE`. Faults cause these. */
-const isOutage = (error: unknown): boolean => [1, 4, 13, 14].includes((error as { code: number }).code)
+/** gRPC's codes `CANCELLED`, `DEADLINE_EXCEEDED`, `INTERNAL` (a reset stream) and `UNAVAILABLE`, and ours. Faults cause these. */
+const isOutage = (error: unknown): boolean =>
+  [1, 4, 13, 14, 'unavailable', 'command-expired'].includes((error as { code: number }).code)
 
 export interface ClientOptions {
   readonly seed: number
@@ -189,6 +190,7 @@ export class Clients {
       }
     const id = ++this.#lastId
     const drawKey = (among = folders): string => random.pick(among) + random.pick(names)
+    if (chance < 5) return { type: 'put', id, key: `${random.pick(folders)}new${id}`, isNew: true }
     if (chance < 7) return { type: 'put', id, key: drawKey() }
     const key = random.pick([drawKey(), ...seen.keys()])
     const deletedPrefix = random.pick(folders)

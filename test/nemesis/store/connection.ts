@@ -1,7 +1,10 @@
-// Sends the model's requests to one node, through etcd's gRPC interface and a client that is not ours.
+// Sends the model's requests to one node, through etcd's gRPC interface and a client that is not ours. Puts of
+// new keys go through our own client, whose connections break.
 
 import { Client, type ClientDuplexStream, credentials } from '@grpc/grpc-js'
+import { StoreClient } from '@quorate/client'
 import { readEtcdProtocol } from '@quorate/store/internal'
+import { breakConnections } from '../broken-connections.ts'
 import type { Event, KeyValue, SentRequest, StoreResponse } from './model.ts'
 
 // biome-ignore lint/suspicious/noExplicitAny: messages have many shapes.
@@ -13,9 +16,12 @@ const deletion = 1
 
 export class Connection {
   readonly #client: Client
+  readonly #own: StoreClient
 
   /** @param socket path of the operator's socket. Partitions do not cut it, so clients also reach a minority */
   constructor(socket: string) {
+    breakConnections()
+    this.#own = new StoreClient({ urls: [`unix:${socket}`], deadlineMs })
     this.#client = new Client(`unix:${socket}`, credentials.createInsecure(), {
       'grpc.enable_retries': 0,
       'grpc.initial_reconnect_backoff_ms': reconnectMs,
@@ -25,6 +31,8 @@ export class Connection {
 
   /** @throws {ServiceError} there is no answer. A change may take effect anyway */
   async send(request: SentRequest): Promise<StoreResponse> {
+    if ('isNew' in request)
+      return { revision: await this.#own.put(request.key, `${request.id}`), hasChanged: true, keys: [] }
     const [method, message] = formatRequest(request)
     const response = await this.#call('KV', method, message)
     const hasChanged = method === 'Put' || response.succeeded === true
@@ -64,6 +72,7 @@ export class Connection {
 
   close(): void {
     this.#client.close()
+    void this.#own.close()
   }
 }
 

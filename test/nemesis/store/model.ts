@@ -19,7 +19,13 @@ export type SentRequest = Exclude<Request, { readonly type: 'expire' }>
 export type Request =
   /** Reads all keys with a prefix, at present or at a past revision. */
   | { readonly type: 'range'; readonly prefix: string; readonly revision?: number }
-  | { readonly type: 'put'; readonly id: number; readonly key: string; readonly lease?: string }
+  | {
+      readonly type: 'put'
+      readonly id: number
+      readonly key: string
+      readonly lease?: string
+      readonly isNew?: true
+    }
   /** No client sends this: the lease of the put `-id` expires, which deletes its key. */
   | { readonly type: 'expire'; readonly id: number; readonly key: string }
   /** If `key` has this `modRevision`, deletes a prefix, and puts keys outside of it. Otherwise reads `key`. */

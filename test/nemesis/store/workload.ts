@@ -15,6 +15,7 @@ import {
   seededFaults,
 } from '../../../services/store/seeded-faults/preload.ts'
 import { reportTo, ServiceProcess } from '../../support/service-process.ts'
+import { describeBreaks } from '../broken-connections.ts'
 import { type Clock, Clocks } from '../clocks.ts'
 import { formatHistory, formatLines, type Setting, type WorkloadKind } from '../workload.ts'
 import { type ClientOptions, Clients, root } from './clients.ts'
@@ -175,6 +176,7 @@ export class StoreWorkload implements Workload<StoreStats> {
       stats: { responded, pending, revision, watches: watches.length, events, leases, notices },
       summary: {
         Operations: `${responded} answered, ${pending} not; ${revision} revisions; ${leases} leases expired`,
+        Connections: describeBreaks(),
         Watches: `${watches.length}, with ${events} events and ${notices} notices of progress`,
       },
     }
