@@ -39,7 +39,7 @@ export class Installation {
   ): Promise<Installation> {
     const cluster = await BenchCluster.start({
       ...options,
-      corosync: isShipped(system),
+      corosync: system.name === 'quorate',
       crypto: true,
       configure(conf) {
         for (const [key, value] of Object.entries(totemSettings)) conf.set(`totem.${key}`, value)

@@ -56,13 +56,16 @@ const formatTable = ([head = [], ...body]: readonly (readonly string[])[]): stri
 function formatSummary(find: Find): string {
   const all = advantages(
     find,
-    comparisons.filter(([, peer]) => peer === 'etcd'),
+    comparisons.filter(([own, peer]) => own !== 'embedded' && peer === 'etcd'),
   )
     .filter(({ workload }, place, list) => workload !== list[place - 1]?.workload)
     .sort((a, b) => b.factor - a.factor)
   const cell = (place: number, sign: 1 | -1): string => {
     const { workload, factor = 1 } = all.at(place) ?? {}
-    return factor ** sign > 1 ? `**${ratioDigits.format(factor ** sign)} ×** ${workload}` : ''
+    const [better, worse] = workload?.startsWith('memory') ? ['smaller', 'larger'] : ['faster', 'slower']
+    return factor ** sign > 1
+      ? `**${ratioDigits.format(factor ** sign)} × ${sign > 0 ? better : worse}:** ${workload}`
+      : ''
   }
   return formatTable([
     ['largest wins over etcd', 'largest losses to etcd'],

@@ -11,6 +11,7 @@ const unitPattern = /_(per_s|ms|us|s|mb)$/
 export const comparisons = [
   ['client', 'etcd'],
   ['grpc', 'etcd'],
+  ['embedded', 'etcd'],
   ['client', 'restate'],
 ] as const
 

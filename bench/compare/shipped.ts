@@ -67,3 +67,24 @@ export function bank(shipped: Shipped): Shipped {
     },
   }
 }
+
+/** The application of embedded.ts, on the package's Node.js. Its process on node 1 is also the client. */
+export function embedded(shipped: Shipped): ServerSystem {
+  const [, ...args] = sourceCommand(new URL('embedded.ts', import.meta.url))
+  let driver: Command
+  return {
+    name: 'quorate',
+    packages: [],
+    prepare(node, _nodes, folder) {
+      const command: Command = [...shipped.node, ...args, join(folder, 'storage')]
+      if (node.id !== 1) return command
+      driver = [...command, 'driver']
+      return ['sleep', 'infinity']
+    },
+    async connect(cluster) {
+      const client = new LineProgram(cluster.node(1), driver, [])
+      await client.respond()
+      return client
+    },
+  }
+}

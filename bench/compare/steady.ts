@@ -11,7 +11,7 @@ import { startGoClient } from './go-client.ts'
 import { Installation } from './installation.ts'
 import { missingRestate, restate } from './restate.ts'
 import type { Run } from './run.ts'
-import { bank } from './shipped.ts'
+import { bank, embedded } from './shipped.ts'
 import {
   backgroundPutsPerSecond,
   logicWorkloads,
@@ -43,10 +43,12 @@ export async function measureLogic(run: Run): Promise<void> {
   const skipped = missingRestate()
   progress(skipped === null ? 'Starting a service, etcd and Restate ...' : `Restate is ${skipped}`)
   await using ours = await Installation.start(bank(shipped), join(folder, 'quorate'))
+  await using inside = await Installation.start(embedded(shipped), join(folder, 'embedded'))
   await using theirs = await Installation.start(etcd, join(folder, 'etcd'))
   await using peer = skipped === null ? await Installation.start(restate(run), join(folder, 'restate')) : null
   const subjects: Subjects = {
     client: withOwnClient(ours),
+    embedded: withOwnClient(inside),
     etcd: { installation: theirs, client: await startGoClient(run, 'etcd', theirs, clientPort) },
     ...(peer && { restate: withOwnClient(peer) }),
   }
@@ -71,6 +73,7 @@ export async function measureStores(run: Run): Promise<void> {
   if (workloads.length === 0 && !run.selects('memory_mb')) return
   progress('Starting Quorate, etcd and ZooKeeper ...')
   await using ours = await Installation.start(shipped, join(folder, 'quorate'))
+  await using inside = await Installation.start(embedded(shipped), join(folder, 'embedded'))
   await using theirs = await Installation.start(etcd, join(folder, 'etcd'))
   await using keeper = await Installation.start(zookeeper, join(folder, 'zookeeper'))
   progress(`Putting ${effort.keys} keys, and warming up ...`)
@@ -79,6 +82,7 @@ export async function measureStores(run: Run): Promise<void> {
     results.add(name as SystemName, 'memory_mb', installation.memoryMb)
     await installation.client.call(`write 1 ${3 * effort.warmUpMs}`)
   }
+  await inside.client.call(`write 1 ${3 * effort.warmUpMs}`)
   const withGoClient = async (installation: Installation, port: number): Promise<Required<Subject>> => ({
     installation,
     client: await startGoClient(run, 'etcd', installation, port),
@@ -88,6 +92,7 @@ export async function measureStores(run: Run): Promise<void> {
   const subjects: Subjects = {
     client: { ...grpc, client: ours.client },
     grpc,
+    embedded: withOwnClient(inside),
     etcd: await withGoClient(theirs, clientPort),
     zookeeper: withOwnClient(keeper),
   }
@@ -112,7 +117,9 @@ async function compare(run: Run, subjects: Subjects, name: string, workload: Wor
       const [{ count, perSecond, p50Us }, puts] = await drive(subject, workload, effort.measureMs)
       results.add(system, name, name.endsWith('_ms') ? p50Us / 1000 : perSecond)
       const { cpu, backgroundPuts } = workload
-      if (cpu) results.add(system, cpu, (1000 * (subject.installation.cpuMs - beforeMs)) / count)
+      // The CPU time of an embedded replica cannot be told from that of its callers.
+      if (cpu && system !== 'embedded')
+        results.add(system, cpu, (1000 * (subject.installation.cpuMs - beforeMs)) / count)
       if (backgroundPuts && puts) results.add(system, backgroundPuts, puts.perSecond)
     }
 }

@@ -4,6 +4,7 @@
 export const systems = {
   client: 'Quorate, own client',
   grpc: 'Quorate, gRPC',
+  embedded: 'Quorate, embedded',
   etcd: 'etcd',
   zookeeper: 'ZooKeeper',
   restate: 'Restate',
@@ -31,9 +32,9 @@ export type Workloads = Readonly<Record<string, Workload>>
 export const backgroundPutsPerSecond = 1000
 
 const pair = ['client', 'etcd'] as const
-const frameworks = ['etcd', 'client', 'restate'] as const
+const frameworks = ['etcd', 'client', 'embedded', 'restate'] as const
 const interfaces = [...pair, 'grpc'] as const
-const stores = [...interfaces, 'zookeeper'] as const
+const stores = [...interfaces, 'embedded', 'zookeeper'] as const
 
 const workload = (
   title: string,
@@ -57,7 +58,10 @@ export const logicWorkloads: Workloads = {
 }
 
 export const storeWorkloads: Workloads = {
-  read_follower_ms: workload("a single read, at etcd's follower, ms", 'readFollower', 1, interfaces),
+  read_follower_ms: workload("a single read, at etcd's follower, ms", 'readFollower', 1, [
+    ...interfaces,
+    'embedded',
+  ]),
   read_1_ms: workload('a single read, at the leader, ms', 'read', 1, stores),
   read_64_per_s: { ...workload('reads/s, 64 in flight', 'read', 64, stores), cpu: 'read_64_cpu_us' },
   mixed_1_ms: {

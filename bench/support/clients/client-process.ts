@@ -48,8 +48,9 @@ const commands: Commands = {
     measureCalls(() => Promise.all(Array.from({ length: size }, write)), 1, milliseconds, perSecond),
   putKeys: (count = 1) => putKeys(store(), count),
   fill: (node = 1, megabytes = 1) => fill(system.store(addressOf(node)), megabytes),
-  untilUpToDate: (node = 1, megabytes = 1) => untilUpToDate(() => system.store(addressOf(node)), megabytes),
-  untilRecovered: (...nodes) => untilRecovered(nodes.map((node) => system.store(addressOf(node)))),
+  untilUpToDate: (node = 1, megabytes = 1) =>
+    untilUpToDate(() => system.store(addressOf(node), true), megabytes),
+  untilRecovered: (...nodes) => untilRecovered(nodes.map((node) => system.store(addressOf(node), true))),
 }
 await serveCommands(commands)
 process.exit()

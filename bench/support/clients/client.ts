@@ -10,7 +10,8 @@ export interface StoreClient {
 }
 
 export interface System {
-  store(address: string): StoreClient
+  /** @param isProbe true if the caller repeats a failed call itself. Otherwise, the client has its default options */
+  store(address: string, isProbe?: boolean): StoreClient
   /** Further commands of the client process. */
   commands?(address: string): Commands
   /** Returns true if clients should connect to this node: the leader, or in Quorate any node. */

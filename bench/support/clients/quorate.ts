@@ -15,9 +15,8 @@ const optionsFor = (address: string) => ({
   token: process.env['QUORATE_TOKEN'],
 })
 
-function store(address: string): StoreClient {
-  // The client does not repeat a call, so that benches see every failure.
-  const timeouts = { responseTimeoutMs: timeoutMs, deadlineMs: 0 }
+function store(address: string, isProbe = false): StoreClient {
+  const timeouts = isProbe && { responseTimeoutMs: timeoutMs, deadlineMs: 0 }
   const client = new Store({ ...optionsFor(address), ...timeouts })
   return {
     put: (key, value) => client.put(key, value),
