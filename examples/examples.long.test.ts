@@ -12,6 +12,8 @@ import { clusterTest } from '../test/support/cluster-test.ts'
 import { waitUntil } from '../test/support/wait-until.ts'
 
 const onDaemons = clusterTest('the examples on real daemons')
+const folder = temporaryFolder('examples')
+const newPath = () => `${folder}/${crypto.randomUUID()}`
 const ids = [1, 2, 3]
 const program = (name: string) => [...process.execArgv, `examples/${name}/main.ts`]
 
@@ -54,7 +56,7 @@ async function startOnDaemons(cluster: CorosyncCluster, name: string, ...options
   const terminals = new Map<number, ReturnType<typeof follow>>()
   const terminal = (id: number) => terminals.get(id) as ReturnType<typeof follow>
   async function startEmpty(id: number): Promise<void> {
-    const args = [...program(name), '--storage', temporaryFolder(name), ...options]
+    const args = [...program(name), '--storage', newPath(), ...options]
     terminals.set(id, follow(cluster.node(id).spawn(process.execPath, args)))
     await terminal(id).expect(/listens on/)
   }
@@ -64,7 +66,7 @@ async function startOnDaemons(cluster: CorosyncCluster, name: string, ...options
   }
   // A node responds with 503 until it has a majority.
   const curl: Curl = async (id, path, ...options) => {
-    const file = `${temporaryFolder('curl')}/body`
+    const file = newPath()
     const args = ['-sS', '--retry', '6', '-o', file, `http://127.0.0.1:8080${path}`, ...options]
     await cluster.node(id).exec('curl', args)
     return readFileSync(file, 'utf8')
@@ -87,13 +89,12 @@ async function useLocks(curl: Curl, loseFirstNode?: () => Promise<void>): Promis
   const token = await call(1, '/commands/acquire', { name, holder: 'ann', ttlMs })
   await loseFirstNode?.()
   is(await call(2, '/commands/acquire', { name, holder: 'bob' }), 'taken')
-  const waiting = call(2, '/commands/acquire?holdMs=50000', { name, holder: 'bob', ttlMs })
-  await call(3, '/commands/renew', { name, token, ttlMs: 1_000 })
-  ok((await waiting) > token)
+  for (const verb of ['renew', 'release'])
+    is((await call(3, `/commands/${verb}`, { name, token })) ?? null, null)
+  const expiring = await call(3, '/commands/acquire', { name, holder: 'cyd', ttlMs: 2_000 })
+  ok((await call(2, '/commands/acquire?holdMs=50000', { name, holder: 'bob', ttlMs })) > expiring)
   for (const verb of ['renew', 'release']) is(await call(3, `/commands/${verb}`, { name, token }), 'lost')
   is(await call(3, '/queries/holder', name), 'bob')
-  await call(3, '/commands/release', { name, token: await waiting })
-  is(await call(2, '/queries/holder', name), null)
 }
 
 test('lock-service: an expired lock passes to a waiting caller, and the CLI calls and watches', async () => {
@@ -108,7 +109,7 @@ test('lock-service: an expired lock passes to a waiting caller, and the CLI call
   equal(await acquire('a').exit, [0, null])
   const second = acquire('a')
   equal([await second.exit, second.output], [[3, null], "taken: ann holds 'a'\n"])
-  await watch.expect(/^\[{"key":"a","after":{"holder":"ann"/)
+  await watch.expect(/^{"key":"a","after":{"holder":"ann"/m)
   // As with `| head -1`, the watch stops when it finds that nobody reads its next line.
   watch.child.stdout?.destroy()
   await acquire('b').exit

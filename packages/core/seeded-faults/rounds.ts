@@ -372,6 +372,12 @@ export const faultsInRounds = {
     text: 'isOrdinary && haveBase',
     becomes: 'isOrdinary',
   },
+  'hold-ignored': {
+    rule: 'R5.49',
+    fault: 'The group raises its version although an operator holds upgrades.',
+    file: 'protocol/round/trial.ts',
+    text: 'state.isUpgradeHeld = isUpgradeHeld',
+  },
   'held-state-tried': {
     rule: 'R5.49',
     fault: 'The group switches despite a hold that the coordinator had not applied yet.',
