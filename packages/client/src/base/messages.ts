@@ -10,10 +10,10 @@ export const webSocketPath = '/websocket'
 export const messageSeparator = '\x1e'
 
 /** Limits of a client's frame. A longer call goes over HTTP, where it delays no other. */
-export const frameLimits = { messagesMax: 256, bytesMax: 128 * 1024 } as const
+export const frameLimits = { messagesMax: 256, bytesMax: 131_072 } as const
 
 /** A node sends no further part of a stream while the client's caller has not read this many bytes of it. */
-export const streamWindowBytes = 256 * 1024
+export const streamWindowBytes: number = 256 * 1024
 
 /** Maximum `holdMs` that a request may ask for, in milliseconds. nginx and other proxies give up after 60 s. */
 export const holdMsMax = 50_000

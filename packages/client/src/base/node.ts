@@ -87,7 +87,10 @@ export class Node {
   }
 
   /** Makes one attempt with a fixed timeout. */
-  async attempt(request: NodeRequest, silenceMs = defaultSilenceMs): Promise<NodeResponse | NoResponse> {
+  async attempt(
+    request: NodeRequest,
+    silenceMs: number = defaultSilenceMs,
+  ): Promise<NodeResponse | NoResponse> {
     const { responseTimeoutMs, signal } = request
     const outcome = await this.send(
       request,

@@ -31,7 +31,7 @@ test('the OpenAPI document describes the parameters and answers of every route',
       Object.keys(responses).some((status) => /^20\d$/.test(status)),
       name,
     )
-    is(security?.length === 0, /healthz|readyz|metrics|openapi|tls\/ca/.test(path), name)
+    is(security?.length === 0, /healthz|readyz|metrics|openapi|websocket|tls\/ca/.test(path), name)
   }
 })
 
