@@ -34,6 +34,7 @@ export const responseMeanings: Readonly<Record<string, string>> = {
   'no-such-entry': 'The node does not have this log entry, or no longer has it.',
   'no-such-file': 'The web page has no such file. Reload the page.',
   'no-such-method': 'The path does not accept this method.',
+  'votes-elsewhere': 'The host cannot be removed, because it votes in the group of another service.',
   'no-such-node': 'There is no node with this id.',
   'no-such-route': 'There is no such path. `/openapi.json` lists all paths.',
   'no-voter': '`quorate fenced`: the node does not vote, so the report is needless.',

@@ -18,6 +18,7 @@ import { Identities } from '../access/identities.ts'
 import { RpcCalls } from '../adapters/grpc/calls.ts'
 import { type AccessOptions, openApp } from '../adapters/http/app.ts'
 import { Autopilot } from '../admin/members/autopilot.ts'
+import { OtherGroups } from '../admin/members/other-groups.ts'
 import { voterSettings } from '../admin/members/plan.ts'
 import { countEvents, measure, measureSyncs } from '../admin/monitoring/metrics.ts'
 import { mountAdmin } from '../admin/service.ts'
@@ -85,6 +86,11 @@ export interface NodeOptions extends AccessOptions {
   readonly log?: Log | null | undefined
   /** True: of the events, only warnings are logged. Default: false. */
   readonly isQuiet?: boolean | undefined
+  /**
+   * True: the node tells the other services of the cluster its voters, and learns theirs. No host can then be removed
+   * while it votes here. Only one node of a process may do this. `serve` sets it. Default: false.
+   */
+  readonly meetsOtherGroups?: boolean | undefined
   /** Cancels the opening of the replica, which otherwise waits as long as another process holds this node's vote. */
   readonly signal?: AbortSignal | undefined
 }
@@ -220,6 +226,8 @@ async function open<M extends Machine>(
   const scheduler = new FairScheduler()
   const streams = new EventStreams(replica, limits, scheduler)
   await status.open(transport)
+  const others = options.meetsOtherGroups ? keep(new OtherGroups(replica, group)) : null
+  await others?.join(transport)
   const nodes = () => status.show({ prefixes: {} }).nodes
   status.problems.add(() => {
     status.settings = settings.listChangedOfNode()
@@ -245,6 +253,7 @@ async function open<M extends Machine>(
     identities: new Identities(replica, () => limits().deadlineMs),
     log: log ?? pino({ enabled: false }),
     listNodes,
+    listOtherGroups: () => (others === null ? [] : others.list()),
     majority,
     load: status.load,
     problems: status.problems,

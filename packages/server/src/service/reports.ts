@@ -49,3 +49,12 @@ export function checkQuota(
   const message = `${title} is ${state}, with ${formatBytes(bytes)} of ${formatBytes(bytesMax)}`
   return [{ code: `${kind}-${state.replace(' ', '-')}`, message, hint }]
 }
+
+/** Another service of the cluster, as one of its nodes describes it. */
+export interface OtherGroup {
+  readonly group: string
+  /** Name of its CLI. */
+  readonly cli: string
+  /** Node ids of its voters. During a change, these are the old and the new ones. */
+  readonly voters: readonly number[]
+}

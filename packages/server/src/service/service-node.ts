@@ -20,7 +20,7 @@ import { type FairScheduler, hasLeft, nobody } from '../overload/fair-scheduler.
 import type { HttpLimits } from '../overload/limits.ts'
 import type { Log } from '../overload/log-limits.ts'
 import { limitErrors } from '../overload/log-limits.ts'
-import type { FindProblems, NewEvent, ProblemOptions } from './reports.ts'
+import type { FindProblems, NewEvent, OtherGroup, ProblemOptions } from './reports.ts'
 import { Topics } from './topics.ts'
 
 /** What all services on a node share. */
@@ -31,6 +31,7 @@ export interface NodeHost {
   readonly limits: () => HttpLimits
   readonly pageUrl: () => string | null
   readonly listNodes: () => readonly ConfiguredNode[]
+  readonly listOtherGroups: () => readonly OtherGroup[] | null
   readonly status: () => Status
   readonly identities: Identities
   readonly log: Log
@@ -150,6 +151,14 @@ export class ServiceNode<M extends Machine = Machine> {
   /** The nodes in this host's corosync.conf, as of the last reload. Empty if the node does not follow a node list. */
   get nodeList(): readonly ConfiguredNode[] {
     return this.#host.listNodes()
+  }
+
+  /**
+   * One item for each running node of the cluster's other services; `null` until all have reported. Empty unless this
+   * node was opened with `meetsOtherGroups`.
+   */
+  get otherGroups(): readonly OtherGroup[] | null {
+    return this.#host.listOtherGroups()
   }
 
   /** The settings of all services on this node, by their full names. */

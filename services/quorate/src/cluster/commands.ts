@@ -54,7 +54,7 @@ const removeNotes = `
 The command drains the node, and waits for its jobs without a timeout. After Ctrl-C, the node stays drained
 until "quorate node resume". The host then gives up its vote, and stops Quorate and Corosync. It deletes
 Corosync's configuration and key, and keeps its data in /var/lib/quorate.removed-TIME. A host that is down
-does all this at its next start.`
+does all this at its next start. While the host votes in another running service, the command does nothing.`
 
 const resumeNotes = `
 A group that was restored from a backup runs no jobs, because the old one may still be running them. First

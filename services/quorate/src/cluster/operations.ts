@@ -204,6 +204,11 @@ export const commands = {
           'no-such-node',
           `There is no node ${nodeid}. The cluster has the nodes ${listed.join(', ')}`,
         )
+      if (!roster.removed.includes(nodeid)) {
+        const { otherGroups } = node
+        if (otherGroups === null) return { waitingFor: 'the other services to report their voters' }
+        checkOtherVotes(otherGroups, nodeid)
+      }
       // The last node ends the group, and needs no successor.
       const remove = listed.some((each) => each !== nodeid) ? [nodeid] : []
       // A removal that the group would reject must not leave the node drained.
@@ -260,6 +265,18 @@ export const queries = {
       )
     },
   }),
+}
+
+/** @throws {RequestError} `votes-elsewhere` */
+function checkOtherVotes(groups: NonNullable<ServiceNode['otherGroups']>, nodeid: number): void {
+  const steps = groups
+    .filter(({ voters }) => voters.includes(nodeid))
+    .map(({ group, cli, voters }) =>
+      voters.length > 1
+        ? `Node ${nodeid} votes in the group ${group}. First run "${cli} members remove ${nodeid}"`
+        : `Node ${nodeid} is the only voter of the group ${group}. First run "${cli} members add" for another node, or "${cli} uninstall" on all hosts`,
+    )
+  if (steps.length > 0) throw new RequestError(409, 'votes-elsewhere', [...new Set(steps)].join('. '))
 }
 
 /** Drains a node if it is present. Returns the runs that it has not finished. */
