@@ -44,7 +44,7 @@ async function bundle(): Promise<string> {
   writeFileSync(join(project, 'main.ts'), service)
   await run('sh', ['-ec', command], project)
   const path = join(temporaryFolder('host'), 'service.mjs')
-  copyFileSync(join(project, 'service.mjs'), path)
+  copyFileSync(join(project, 'votes.mjs'), path)
   return path
 }
 

@@ -1,86 +1,244 @@
-// Follows docs/tutorial.md word for word: saves its files, runs its commands, and compares what they print.
+// Follows docs/tutorial.md word for word: saves its files, runs its commands, and compares what they print. Its hosts
+// have Debian 12, systemd and Quorate's package. They then meet the ordinary mistakes and failures of `install`.
 //
-// A block of commands runs on the reader's computer, unless `node=…` names hosts. `keeps-running` marks a server, which
-// ends when the next one starts at its place. A block of text is the output of the commands before it.
+// A block of commands runs on the reader's computer, unless `node=…` names hosts. `keeps-running` marks a server. A
+// block of text is the output of the commands before it.
 
 import { once } from 'node:events'
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
-import { CorosyncCluster } from '@quorate/testkit'
-import { is, ok } from 'uvu/assert'
-import { packCopy } from '../../scripts/checks/packages/tarballs.ts'
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { basename, join } from 'node:path'
+import { equal, is, match, ok } from 'uvu/assert'
 import { root } from '../../scripts/root.ts'
 import { temporaryFolder } from '../../scripts/temporary-folder.ts'
-import { clusterTest } from '../support/cluster-test.ts'
+import { run } from '../../scripts/tools.ts'
+import { cluster, host, hostSuite, installCluster, until } from '../deploy/hosts/set-up.ts'
+import { home } from '../support/deploy/host.ts'
 import { waitUntil } from '../support/wait-until.ts'
 
-const test = clusterTest('the tutorial')
+const test = hostSuite('the tutorial')
 
-const blocks = readFileSync(join(root, 'docs/tutorial.md'), 'utf8').matchAll(/^```(\w+)(.*?)\n(.*?)^```/gms)
+const [untilUpgrade = '', upgrade = ''] = readFileSync(join(root, 'docs/tutorial.md'), 'utf8').split('## 9. ')
+const clone = join(temporaryFolder('tutorial'), 'quorate')
+const project = join(clone, '../tickets')
 
-/** The folder of the reader's computer is 0, and those of the hosts are their node ids. */
-const folders = temporaryFolder('tutorial')
-for (const place of [0, 1, 2, 3]) mkdirSync(join(folders, `${place}`))
-
-const scp = 'scp() { cp "$1" "../$(echo "$2" | tr -dc abc | tr abc 123)"; }'
-
-/** Changes the commands so that they need neither a registry nor ssh. */
-const adapt = (commands: string, clone: string): string =>
-  `${scp}\n${commands}`
-    .replaceAll('/path/to/clone', clone)
-    .replaceAll(
-      /(?<=^npm install .*) (zod|tsx|typescript|esbuild|@types\/node)\b/gm,
-      ` ${root}/node_modules/$1`,
-    )
-
-function listPlaces(marks: string): number[] {
-  const nodes = /node=(\S+)/.exec(marks)?.[1] ?? '0'
-  return nodes === 'all' ? [1, 2, 3] : nodes.split(',').map(Number)
+/** Runs commands on the reader's computer. It has the network of node 4, because the tutorial has fixed ports. */
+function start(commands: string) {
+  const env = { PATH: process.env['PATH'], HOME: process.env['HOME'] }
+  const child = cluster.node(4).spawn('sh', ['-ec', commands], { cwd: project, env, detached: true })
+  const exit = once(child, 'close')
+  const terminal = {
+    child,
+    output: '',
+    errors: '',
+    /** Waits for the end, and returns the output. */
+    async finish(): Promise<string> {
+      is((await exit)[0], 0, `${commands}${terminal.output}${terminal.errors}`)
+      return terminal.output
+    },
+    async [Symbol.asyncDispose]() {
+      if (child.exitCode === null && child.signalCode === null) process.kill(-(child.pid as number), 'SIGINT')
+      await exit
+    },
+  }
+  child.stdout.on('data', (part) => (terminal.output += part))
+  child.stderr.on('data', (part) => (terminal.errors += part))
+  return terminal
 }
 
-test('each step works, from an empty folder to the upgrade of three hosts', async () => {
-  const { workspace } = await packCopy()
-  await using cluster = await CorosyncCluster.start({ nodes: 3 })
-  const env = { PATH: process.env['PATH'], HOME: folders, npm_config_offline: 'true' }
-
-  /** The reader's computer borrows the network of node 1, because the tutorial has fixed ports. */
-  const start = (place: number, commands: string) => {
-    const options = { cwd: join(folders, `${place}`), env, detached: true }
-    const child = cluster.node(place || 1).spawn('sh', ['-ec', adapt(commands, workspace)], options)
-    const terminal = { child, output: '', errors: '', exit: once(child, 'close') }
-    child.stdout?.on('data', (part) => (terminal.output += part))
-    child.stderr?.on('data', (part) => (terminal.errors += part))
-    return terminal
+/** Runs commands that need the npm registry, which node 4 cannot reach. `scp` copies to the hosts. */
+async function build(commands: string): Promise<void> {
+  const copies = join(project, 'copies')
+  await run('sh', ['-ec', `scp() { echo "$1 $2" >>copies; }\n${commands}`], project)
+  for (const [, file = '', name = ''] of readFileSync(copies, 'utf8').matchAll(/^(\S+) root@(\w):$/gm)) {
+    const target = host('abc'.indexOf(name) + 1)
+    target.write(join(home, basename(file)), readFileSync(join(project, file)))
+    await target.run(`chmod +x ${basename(file)}`)
   }
+  rmSync(copies)
+}
 
-  const servers = new Map<number, ReturnType<typeof start>>()
-  const restart = async (place: number, command: string): Promise<void> => {
-    const old = servers.get(place || 1)
-    if (old?.child.pid !== undefined) process.kill(-old.child.pid, 'SIGINT')
-    await old?.exit
-    const server = start(place, `exec ${command}`)
-    servers.set(place || 1, server)
-    const responses = (): boolean => server.output.includes('listens on')
-    await waitUntil(() => responses() || server.child.exitCode !== null)
-    ok(responses(), `${command}${server.output}${server.errors}`)
-  }
-
+async function follow(page: string): Promise<void> {
   let printed = ''
-  for (const [, language, marks = '', text = ''] of blocks) {
+  let server: ReturnType<typeof start> | undefined
+  await using _ = { [Symbol.asyncDispose]: async () => server?.[Symbol.asyncDispose]() }
+  for (const [, language, marks = '', text = ''] of page.matchAll(/^```(\w+)(.*?)\n(.*?)^```/gms)) {
+    const nodes = /node=(\S+)/.exec(marks)?.[1]
     if (language === 'text') is(printed, text)
-    else if (language !== 'sh') writeFileSync(join(folders, '0', /^\/\/ (\S+)/.exec(text)?.[1] ?? ''), text)
-    else if (!marks.includes('not-run'))
-      for (const place of listPlaces(marks)) {
-        if (marks.includes('keeps-running')) await restart(place, text)
-        else {
-          const terminal = start(place, text)
-          const [code] = await terminal.exit
-          is(code, 0, `${text}${terminal.output}${terminal.errors}`)
-          printed = terminal.output
-        }
-      }
+    else if (language !== 'sh') writeFileSync(join(project, 'src', /^\/\/ (\S+)/.exec(text)?.[1] ?? ''), text)
+    else if (marks.includes('in-clone')) await run('sh', ['-ec', text], clone)
+    else if (text.includes('npm run build')) await build(text)
+    else if (nodes !== undefined)
+      for (const id of nodes === 'each' ? [1, 2, 3] : [Number(nodes)]) printed = await host(id).run(text)
+    else if (!marks.includes('keeps-running')) printed = await start(text).finish()
+    else {
+      const started = start(text)
+      server = started
+      await waitUntil(() => started.output.includes('in a browser') || started.child.exitCode !== null)
+      match(started.output, 'listens on', `${text}${started.output}${started.errors}`)
+    }
   }
-  is(printed, '1\n', 'the last step has run')
+}
+
+test('each step works, from a clone to three hosts', async () => {
+  const files = 'git ls-files -z --cached --others --exclude-standard'
+  await run('sh', [
+    '-ec',
+    `mkdir "$0"; ${files} | tar c --null --ignore-failed-read -T - | tar x -C "$0"`,
+    clone,
+  ])
+  await installCluster()
+  await follow(untilUpgrade)
+  ok(existsSync(join(project, 'dist/tickets.mjs')))
+})
+
+/** Holds one seat after the other, until its input ends. A command that is applied twice fails as `taken`. */
+const load = `
+import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { connect } from '@quorate/client'
+
+const [token, ca] = ['token', 'ca.pem'].map((file) => readFileSync(file, 'utf8').trim())
+const tickets = connect([1, 2, 3].map((id) => \`https://10.0.0.\${id}:8080\`), { token, ca })
+const heldAtMs = []
+process.stdin.resume()
+while (!process.stdin.readableEnded) {
+  const nowMs = Date.now()
+  await tickets.submit.hold({ seat: \`\${heldAtMs.length}\`, customer: 'load' })
+  console.log(heldAtMs.push(nowMs))
+  await sleep(20)
+}
+const seats = new Set(await tickets.query.seatsOf('load'))
+assert.deepEqual(heldAtMs.filter((ms, seat) => Date.now() - ms < 540_000 && !seats.has(\`\${seat}\`)), [])
+await tickets.close()`
+
+test('a client loses nothing and sees no error during a reboot and the upgrade', async () => {
+  await host(1).run('tickets tls enable')
+  writeFileSync(join(project, 'token'), await host(1).run('tickets token create shop --role client'))
+  writeFileSync(join(project, 'ca.pem'), await host(1).run('tickets tls ca'))
+  writeFileSync(join(project, 'load.js'), load)
+  await using client = start('exec node load.js')
+  const untilProgress = async (): Promise<void> => {
+    const { length } = client.output
+    await waitUntil(() => client.output.length > length + 100 || client.child.exitCode !== null)
+  }
+  await untilProgress()
+  await host(1).reboot()
+  await until('the node', async () => (await host(1).exec('systemctl is-active tickets')).code === 0)
+  await untilProgress()
+  await follow(upgrade)
+  await untilProgress()
+  client.child.stdin.end()
+  await client.finish()
+})
+
+test('the node runs as its own user in a sandbox, and talks to the others on a fixed port', async () => {
+  const pid = 'pid=$(systemctl show --property=MainPID --value tickets)'
+  const process = `${pid}; stat -c %U /proc/$pid; grep -E '^(NoNewPrivs|CapBnd)' /proc/$pid/status`
+  match(await host(2).run(process), /^tickets\nCapBnd:\t0+\nNoNewPrivs:\t1\n$/)
+  is(await host(2).run("stat -c '%U %a' /var/lib/tickets"), 'tickets 700\n')
+  match(await host(2).run('cat /proc/net/tcp'), `:${(18_080).toString(16).toUpperCase()} `)
+  await until('no problem', async () =>
+    /^All nodes are ready\. /.test((await host(2).exec('tickets status')).stdout),
+  )
+})
+
+/** Builds this module, and copies it to host 2 as other.mjs. */
+async function buildOther(code: string): Promise<void> {
+  writeFileSync(
+    join(project, 'src/other.ts'),
+    `import { defineService, serve } from '@quorate/server'\n${code}`,
+  )
+  await build('npx quorate-build src/other.ts other.mjs; scp other.mjs root@b:')
+}
+
+const checkInstalled = (file: string) => host(2).run(`cmp ${file} /usr/local/lib/tickets/tickets.mjs`)
+
+async function checkWorks(): Promise<void> {
+  await checkInstalled('tickets.mjs')
+  is(await host(2).run('systemctl is-active tickets; tickets call sold'), 'active\n1\n')
+}
+
+async function failToInstall(command: string, reason: RegExp): Promise<void> {
+  const { code, stdout, stderr } = await host(2).exec(command)
+  equal([code, stdout], [1, ''], stderr)
+  match(stderr, reason)
+}
+
+test('a build that is too old for the data is replaced by the one before', async () => {
+  await buildOther("import { service } from './v1.ts'\nawait serve(service)")
+  await failToInstall('./other.mjs install', /does not start: .*version.*\nThe old build runs again/)
+  await checkWorks()
+})
+
+test('so is a build that fails at its start, also after an interrupted attempt', async () => {
+  await buildOther(`import { machine, service } from './v2.ts'
+    const setup = () => { throw new Error('No database') }
+    await serve(defineService({ ...service.definition, machine, setup }), { name: process.env.NAME ?? 'tickets' })`)
+  const written = 'cmp -s other.mjs /usr/local/lib/tickets/tickets.mjs'
+  await host(2).run(`./other.mjs install & until ${written}; do sleep 0.01; done; kill -KILL $!`)
+  await host(2).run('systemctl restart --no-block tickets')
+  await until('the failure', async () => (await host(2).exec('systemctl is-active tickets')).code !== 0)
+  await failToInstall('./other.mjs install', /does not start: .*No database.*\nThe old build runs again/)
+  await checkWorks()
+})
+
+test('if the old build cannot open the data either, the new one stays', async () => {
+  host(2).write('/etc/default/tickets', 'QUORATE_STORAGE=/etc\n')
+  await failToInstall('./other.mjs install', /\nNeither does the old one: .*\/etc/)
+  await checkInstalled('other.mjs')
+  await host(2).run('rm /etc/default/tickets; ./tickets.mjs install')
+  await checkWorks()
+})
+
+test('nothing of the host is taken over or removed because it has the name of the service', async () => {
+  const listFiles = () => host(2).run('ls -lR /etc/systemd/system /usr/local /etc/corosync; ls -l /var/lib')
+  host(2).write('/usr/local/bin/mine', '')
+  const before = await listFiles()
+  for (const [name, taken] of [
+    ['backup', /the user backup/],
+    ['ssh', /the unit ssh.service/],
+    ['dpkg', /\/usr\/bin\/dpkg, .*\/var\/lib\/dpkg/],
+    ['mine', /\/usr\/local\/bin\/mine/],
+    ['Tickets', /lower-case/],
+  ] as const)
+    for (const verb of ['install', 'uninstall'])
+      await failToInstall(`NAME=${name} ./other.mjs ${verb}`, taken)
+  is(await listFiles(), before)
+})
+
+test('the service stops and starts with Corosync, and is not installed without it', async () => {
+  await host(2).run('systemctl stop corosync')
+  is((await host(2).exec('systemctl is-active tickets')).stdout, 'inactive\n')
+  await failToInstall('./tickets.mjs install', /Corosync is stopped/)
+  await host(2).run('systemctl start corosync tickets')
+  await checkWorks()
+})
+
+test('uninstall keeps the data, with which a later install continues', async () => {
+  for (const command of ['tickets', './tickets.mjs']) await host(2).run(`${command} uninstall`)
+  is(await host(2).run('find /etc /usr/local /run /var/lib -name "tickets*"'), '/var/lib/tickets\n')
+  match(await host(2).run('./tickets.mjs replay /var/lib/tickets --json'), '"sold":1')
+  await host(2).run('umask 077; ./tickets.mjs install')
+  await checkWorks()
+})
+
+test('a host is not removed while it votes here, even if it does not run the service', async () => {
+  await host(3).run('tickets uninstall')
+  const { code, stderr } = await host(3).exec('quorate cluster remove c')
+  is(code, 1)
+  match(stderr, 'votes in the group tickets. First run "tickets members remove 3"')
+  await host(1).run('tickets members remove 3')
+  await host(1).run('quorate cluster remove c')
+  await checkWorks()
+})
+
+test('on two hosts, a new group needs a choice of its policy', async () => {
+  for (const id of [1, 2]) await host(id).run('tickets uninstall; rm -r /var/lib/tickets')
+  await failToInstall('./tickets.mjs install', /QUORATE_POLICY=votequorum/)
+  for (const id of [1, 2]) host(id).write('/etc/default/tickets', 'QUORATE_POLICY=votequorum\n')
+  equal(JSON.parse(await host(2).run('./tickets.mjs install --json')), { state: 'bootstrap', missing: [1] })
+  match(await host(1).run('./tickets.mjs install'), 'The node is up to date. The group runs version 2.')
 })
 
 test.run()

@@ -49,7 +49,10 @@ export interface ServiceCli<M extends Machine, Own = object> {
   readonly description: string
   /** Port to listen on, unless `--port` names another. */
   readonly port: number
-  /** Port of the direct channel between the nodes, unless `--direct-port` names another. Default: any free port. */
+  /**
+   * Port of the direct channel between the nodes, unless `--direct-port` names another. Default: `port` + 10,000 after
+   * `install`, so that a firewall can admit it, and otherwise any free port.
+   */
   readonly directPort?: number
   /** Group of replicas, unless `--group` names another. Default: the name of the binary. */
   readonly group?: string
@@ -114,12 +117,12 @@ export async function serve(
   options: Partial<ServiceCli<Machine>> = {},
 ): Promise<void> {
   const program = 'machine' in given ? addDefaults(given, options) : given
-  const { name, port, group = name } = program
+  const { name, port, group = name, directPort = port + (port > 55_535 ? -10_000 : 10_000) } = program
   setCliName(name)
   const { io, catchSignals, setExitCode } = openProcessIo()
   // A node has its own signal handlers.
   const cli = serveCommand(program).hook('preSubcommand', catchSignals)
-  addVerbs(cli, program.service({ ...cli.opts(), port }), { port, group }, io)
+  addVerbs(cli, program.service({ ...cli.opts(), port }), { port, group, directPort }, io)
   setExitCode(await runWithIo(cli, process.argv.slice(2), io))
 }
 
@@ -279,6 +282,7 @@ async function runOne<M extends Machine>(
     acceptHistory,
     log,
     signal: interrupted,
+    meetsOtherGroups: true,
     transport: cpgTransport({ directPort }),
     advertise: advertise ?? (host !== undefined && isLoopback(host) ? null : undefined),
     addresses: await readAddresses(map),

@@ -15,6 +15,7 @@ import {
   UsageError,
 } from './command-line/index.ts'
 import { addConventions, createShell, operatorCommands } from './commands/index.ts'
+import { installCommands } from './commands/install/commands.ts'
 import type { Shell } from './commands/shell.ts'
 
 /** Exit code if the machine has rejected a command. */
@@ -24,9 +25,12 @@ interface VerbOptions {
   /** The defaults of the CLI's node. */
   readonly port: number
   readonly group: string
+  /** Port of the direct channel of an installed node. */
+  readonly directPort: number
 }
 
-export function addVerbs(cli: Command, service: Service, { port, group }: VerbOptions, io: Io): void {
+export function addVerbs(cli: Command, service: Service, options: VerbOptions, io: Io): void {
+  const { port, group, directPort } = options
   const info = {
     name: cli.name(),
     group,
@@ -73,6 +77,7 @@ export function addVerbs(cli: Command, service: Service, { port, group }: VerbOp
       printEach(command, shell, (calls) => calls.watch(name, parseInput(input), { onStartOver })),
   )
   operatorCommands(cli, shell)
+  installCommands(cli, shell, directPort)
   addConventions(cli, service.build)
 }
 

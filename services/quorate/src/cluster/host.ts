@@ -1,6 +1,5 @@
 // As root, `quorate cluster` checks its own host, writes its files, and starts its units.
 
-import { execFile } from 'node:child_process'
 import { createHash, randomBytes } from 'node:crypto'
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
@@ -8,10 +7,9 @@ import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { isIPv6 } from 'node:net'
 import { hostname, networkInterfaces } from 'node:os'
 import { join } from 'node:path'
-import { promisify } from 'node:util'
 import { findDaemon } from '@quorate/corosync-ffi'
 import { CliError, plain, UsageError } from '@quorate/server/command-line'
-import { readIfExists, replaceFile } from '@quorate/server/commands'
+import { execute, readIfExists, replaceFile } from '@quorate/server/commands'
 import { findClusterId, formatClusterName, hostPaths, nodeNamePattern, sandboxCommand } from './conf.ts'
 import {
   type Invitation,
@@ -21,17 +19,6 @@ import {
   readInvitation,
   seal,
 } from './invitation.ts'
-
-/** Returns the output of a command. @throws {CliError} it has failed; the message contains what it has printed */
-async function execute(program: string, ...args: string[]): Promise<string> {
-  // `su` without `-` gives root a PATH that lacks Corosync's tools.
-  const env = { ...process.env, PATH: '/usr/sbin:/usr/bin:/sbin:/bin' }
-  try {
-    return (await promisify(execFile)(program, args, { env })).stdout
-  } catch (error) {
-    throw new CliError(1, (error as Error).message.trim())
-  }
-}
 
 /** @throws {CliError} this is not root on a host with the Debian package and systemd */
 export async function checkHost(): Promise<void> {

@@ -7,6 +7,9 @@ import { join, resolve } from 'node:path'
 import { promisify } from 'node:util'
 import { type BuildOptions, build } from 'esbuild'
 
+/** Prefers the Node.js of Quorate's Debian package, because Debian 12's own is too old. `env` expands the variable. */
+const shebang = `#!/usr/bin/env -S PATH=/usr/lib/quorate/node/bin:\${PATH} node`
+
 /**
  * Writes a service with its dependencies, the web page and the native code for x64 and arm64 into one ES module.
  *
@@ -29,7 +32,7 @@ export async function buildService(
     loader: { '.node': 'binary' },
     inject: [loader],
     nodePaths: await downloadAddons(join(loader, '../../package.json')),
-    banner: { js: readFileSync(entry, 'utf8').startsWith('#!') ? '' : '#!/usr/bin/env node' },
+    banner: { js: readFileSync(entry, 'utf8').startsWith('#!') ? '' : shebang },
   })
   chmodSync(outfile, 0o755)
 }

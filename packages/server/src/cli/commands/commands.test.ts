@@ -32,7 +32,7 @@ test.after(() => rmSync(folder, { recursive: true }))
 function createMail(machine: Machine, io: Partial<Io>): AnyCommand {
   const service = defineService({ machine })
   const cli = serveCommand({ service: () => service, name: 'mail', port: 8080, description: 'Mail.' })
-  addVerbs(cli, service, { port: 8080, group: 'mail' }, io as Io)
+  addVerbs(cli, service, { port: 8080, group: 'mail', directPort: 18_080 }, io as Io)
   return cli
 }
 

@@ -25,6 +25,7 @@ export {
   listValues,
   readNodeList,
 } from '../host/corosync-conf.ts'
+export { execute } from '../host/execute.ts'
 export { readIfExists, replaceFile } from '../host/files.ts'
 export { findServiceProblem, hasServiceUnit, unresponsive } from '../host/unit-state.ts'
 export { listSettings } from './config.ts'

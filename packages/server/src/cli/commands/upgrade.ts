@@ -35,7 +35,7 @@ export function upgradeCommands(cli: Command, shell: Shell): void {
     .action(({ json }, self) =>
       withClient(GroupClient, self, shell, async (client) => {
         await client.admin.submit.releaseUpgrades()
-        const status = await waitForSwitch(client, shell)
+        const status = await waitForSwitch(client, shell, 'The hold is released')
         await shell.out(json ? JSON.stringify(status.upgrade) : describeUpgrade(status, shell))
       }),
     )
@@ -43,20 +43,25 @@ export function upgradeCommands(cli: Command, shell: Shell): void {
   for (const command of group.commands) shell.addConnectionOptions(command)
 }
 
-/** @throws {CliError} the group cannot switch to the version that all nodes have */
-async function waitForSwitch({ admin }: GroupClient, shell: Shell): Promise<Status> {
-  using _note = noteInterruption(shell, 'The hold is released, so the switch continues')
+/**
+ * Waits for the switch if all nodes have a newer build, and no hold prevents it. Returns the status.
+ *
+ * @param done what the command has achieved even if the switch fails
+ * @throws {CliError} the group cannot switch to the version that all nodes have
+ */
+export async function waitForSwitch({ admin }: GroupClient, shell: Shell, done: string): Promise<Status> {
+  using _note = noteInterruption(shell, `${done}, so the switch continues`)
   using _wait = announceWait(shell, () => 'the nodes to migrate their state')
   let status = await admin.query.status()
   // Only the first look counts, because a node is also silent during a long migration.
-  if (listMissing(status).length > 0) return status
+  if (status.upgrade.isHeld || listMissing(status).length > 0) return status
   const from = status.upgrade.machineVersion
   while (status.upgrade.machineVersion <= from) {
     if (status.upgrade.isHeld) throw new CliError(1, 'Somebody has held the upgrade again.')
     const problem = status.problems.find(
       ({ code }) => code === 'migration-failed' || code === 'upgrade-blocked',
     )
-    if (problem) throw new CliError(1, plain(`The hold is released. ${problem.message}. ${problem.hint}.`))
+    if (problem) throw new CliError(1, plain(`${done}. ${problem.message}. ${problem.hint}.`))
     await pause(lookMs, shell.signal)
     shell.signal.throwIfAborted()
     status = await admin.query.status()

@@ -10,18 +10,31 @@ const ask = (tool: string, ...args: string[]): string =>
   spawnSync(tool, args, { encoding: 'utf8', timeout: 5_000 }).stdout?.trim() ?? ''
 
 /** Returns the state of the unit; `null` if this host does not have it. */
-function readUnit(name: string): Readonly<Record<string, string>> | null {
+export function readUnit(name: string): Readonly<Record<string, string>> | null {
   const lines = ask(
     'systemctl',
     'show',
-    '--property=LoadState,ActiveState,SubState,NRestarts',
+    '--property=LoadState,ActiveState,SubState,NRestarts,StatusText,Job',
     `${name}.service`,
   ).split('\n')
-  const state = Object.fromEntries(lines.map((line) => line.split('=')))
+  const state = Object.fromEntries(lines.map((line) => line.split(/=(.*)/)))
   return ['loaded', 'masked'].includes(state.LoadState) ? state : null
 }
 
 export const hasServiceUnit = (name: string): boolean => readUnit(name) !== null
+
+/** Returns the last error that the service has logged since a time in milliseconds since 1970; empty if there is none. */
+export const readLastError = (name: string, sinceMs: number): string =>
+  ask(
+    'journalctl',
+    `--unit=${name}`,
+    `--identifier=${name}`,
+    '--priority=err',
+    `--since=@${sinceMs / 1000}`,
+    '--lines=1',
+    '--output=cat',
+    '--quiet',
+  ).replace(/\.$/, '')
 
 interface ServiceProblem {
   readonly message: string
@@ -52,18 +65,9 @@ export function findServiceProblem(name: string): ServiceProblem | null {
     return { message: 'The service is stopped on this host', hint: `Run "systemctl start ${name}"` }
   if (step === 'start' && restarts === '0')
     return { message: 'The service is still starting on this host', hint: `Wait, or ${log}` }
-  const error = ask(
-    'journalctl',
-    `--unit=${name}`,
-    `--identifier=${name}`,
-    '--priority=err',
-    '--since=-2min',
-    '--lines=1',
-    '--output=cat',
-    '--quiet',
-  )
+  const error = readLastError(name, Date.now() - 120_000)
   return {
-    message: plain(`The service keeps failing on this host${error && `: ${error.replace(/\.$/, '')}`}`),
+    message: plain(`The service keeps failing on this host${error && `: ${error}`}`),
     hint: `For details, ${log}`,
   }
 }
