@@ -25,6 +25,9 @@ export interface OnceOptions {
  */
 const commandTtlMs = { least: 10_000, most: 600_000 }
 
+/** Deadlines are rounded up to this step. An id then rarely moves in each replica's index of expiries. */
+const deadlineStepMs = 1_000
+
 /** A reading of the cluster time is used for this long, in milliseconds. */
 const readingMs = 60_000
 
@@ -90,7 +93,8 @@ export class ExactlyOnce {
     const leftMs = Math.max(untilMs - nowMs, (call.holdMs ?? 0) + commandTtlMs.least)
     call.client = slot.id
     call.sequence = ++slot.sequence
-    call.deadline = Math.ceil(nowMs + this.#aheadMs + Math.min(leftMs, commandTtlMs.most))
+    const deadline = nowMs + this.#aheadMs + Math.min(leftMs, commandTtlMs.most)
+    call.deadline = deadlineStepMs * Math.ceil(deadline / deadlineStepMs)
     return slot
   }
 

@@ -172,7 +172,7 @@ export class IdempotencyKeys {
     this.#tree.set(encodeEntry(id, remembered), noUndo)
     this.#count(id, bytesOf(id, remembered) - (earlier === undefined ? 0 : bytesOf(id, earlier)))
     this.#firstExpiryMs =
-      earlier?.[0] === this.#firstExpiryMs
+      earlier?.[0] === this.#firstExpiryMs && remembered[0] > earlier[0]
         ? this.#findFirstExpiry()
         : Math.min(this.#firstExpiryMs, remembered[0])
     this.sweep(nowMs, 1)
