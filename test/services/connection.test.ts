@@ -1,9 +1,12 @@
 // What a client promises about its connection, over a WebSocket and over plain HTTP.
 
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type ConnectOptions, connect } from '@quorate/client'
 import { declareEvents, defineMachine, Table } from '@quorate/core'
-import { DevGroup, defineService, operationsOf, query } from '@quorate/server'
+import { DevGroup, defineService, operationsOf, query, RequestError } from '@quorate/server'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
 import { z } from 'zod'
@@ -58,7 +61,18 @@ const service = defineService({
     length: query(z.string(), (_, text) => text.length),
     slowRead: define.query({ ...gated, run: () => awaitGate().then(() => 7) }),
   },
-  watches: { accounts: ({ accounts }) => accounts, count: ({ count }) => count },
+  watches: {
+    accounts: ({ accounts }) => accounts,
+    count: ({ count }) => count,
+    failing: define.watch({
+      role: 'client',
+      input: z.string(),
+      result: z.int(),
+      open(code) {
+        throw new RequestError(410, code, 'No')
+      },
+    }),
+  },
   events: 'client',
 })
 
@@ -145,7 +159,7 @@ for (const webSocket of [true, false]) {
     is(issued, 3)
   })
 
-  test('a token function that fails is called again, and one that hangs does not outlast the deadline', async () => {
+  test('a token function that fails is called again, and one that hangs does not exceed the deadline', async () => {
     let calls = 0
     await using flaky = open({ token: async () => (calls++ < 2 ? Promise.reject(new Error('down')) : 'bob') })
     await flaky.submit.count()
@@ -191,6 +205,23 @@ for (const webSocket of [true, false]) {
     }
   })
 
+  test('a quiet stream closes while somebody waits for it', async () => {
+    await using client = open()
+    const events = client.events()
+    await events.start()
+    const results = Promise.all([events.next(), sleep(50).then(() => events.return())])
+    const done = { done: true, value: undefined }
+    equal(await Promise.race([results, sleep(10_000, 'open', { ref: false })]), [done, done])
+  })
+
+  test('a watch that is rejected at its start fails, whatever the code is', async () => {
+    await using client = open()
+    for (const code of ['superseded', 'too-old']) {
+      const watch = client.watch.failing(code, { signal: AbortSignal.timeout(10_000) })
+      is(await watch.next().catch((error) => error.code), code)
+    }
+  })
+
   test('long inputs and results arrive intact', async () => {
     await using client = open()
     for (const length of [0, 1_000, 32_000, 60_000]) is(await client.query.length('x'.repeat(length)), length)
@@ -200,3 +231,46 @@ for (const webSocket of [true, false]) {
 
   test.run()
 }
+
+const behindProxy = suite('behind a proxy without upgrades')
+
+/** Stands for a proxy and its node. @param probeMs time until it responds to a probe; `null`: never */
+async function openProxy(probeMs: number | null) {
+  const counts = { handshakes: 0, openProbes: 0 }
+  const server = createServer((request, response) => {
+    if (request.method === 'POST') return void response.end('{"result":0}')
+    counts.openProbes += 1
+    response.once('close', () => counts.openProbes--)
+    if (probeMs !== null) setTimeout(() => response.end('{}'), probeMs)
+  }).on('upgrade', (_, socket) => {
+    counts.handshakes += 1
+    socket.on('error', () => {}).end('HTTP/1.1 400 Bad Request\r\n\r\n')
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+  return { url, counts, [Symbol.dispose]: () => server.close().closeAllConnections() }
+}
+
+behindProxy('a client settles on HTTP, even if new calls keep arriving during its probe', async () => {
+  using proxy = await openProxy(100)
+  await using client = connect<typeof service>(proxy.url, { responseTimeoutMs: 60_000 })
+  let responses = 0
+  const calls: Promise<unknown>[] = []
+  const callUntil = async (isDone: () => boolean): Promise<number> => {
+    for (; !isDone(); await sleep(5)) calls.push(client.query.total().then(() => responses++))
+    return proxy.counts.handshakes
+  }
+  const first = await callUntil(() => responses >= 50)
+  is(await callUntil(() => responses >= 150), first)
+  await Promise.all(calls)
+})
+
+behindProxy('a probe without a response is given up, so that it keeps no process alive', async () => {
+  using proxy = await openProxy(null)
+  await using client = connect<typeof service>(proxy.url, { responseTimeoutMs: 1_000, deadlineMs: 1 })
+  is(await client.query.total().catch(({ code }) => code), 'unavailable')
+  for (let left = 600; left > 0 && proxy.counts.openProbes > 0; left--) await sleep(50)
+  equal(proxy.counts, { handshakes: 1, openProbes: 0 })
+})
+
+behindProxy.run()

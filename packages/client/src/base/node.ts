@@ -183,10 +183,14 @@ export class Node {
 
   /** Browsers do not tell why a handshake has failed. An HTTP request shows whether only the upgrade is the problem. */
   async #fallBack(channel: WebSocketChannel): Promise<void> {
-    const probed = await this.#http.probe()
+    const http = this.#http
+    const timer = setTimeout(() => http.retire(), defaultSilenceMs)
+    const probed = await http.probe()
+    clearTimeout(timer)
     if (channel.hasOpened) return
     if (probed instanceof NoResponse || isUnavailable(probed)) channel.retire()
-    else if (channel === this.#webSocket) this.#upgradeAtMs = performance.now() + upgradeRetryMs
+    // Later calls may have started another handshake meanwhile.
+    else if (!this.#webSocket?.hasOpened) this.#upgradeAtMs = performance.now() + upgradeRetryMs
     for (const attempt of channel.takeUnsent())
       if (probed instanceof NoResponse)
         this.#finish(attempt, new NoResponse(probed.message, false, probed.isRefused, probed.isAccepted))

@@ -65,13 +65,31 @@ export interface Source {
 }
 
 export const watch = (source: Source, input: unknown, options: WatchOptions = {}): Stream<unknown> =>
-  toStream(readWatch(source, input, options))
+  toStream((signal) => readWatch(source, input, { ...options, signal }), options.signal)
 
 export const events = (source: Source, options: StreamOptions = {}): Stream<unknown> =>
-  toStream(readEvents(source, options))
+  toStream((signal) => readEvents(source, { ...options, signal }), options.signal)
 
-/** @param values yields one extra value first, when the stream has started */
-function toStream<Value>(values: AsyncGenerator<Value, void>): Stream<Value> {
+/** @param read yields one extra value first, when the stream has started */
+function toStream<Value>(
+  read: (signal: AbortSignal) => AsyncGenerator<Value, void>,
+  given: AbortSignal | undefined,
+): Stream<Value> {
+  // A generator queues `return` behind a pending `next`. So only an abort closes a quiet stream.
+  const stop = new AbortController()
+  const forward = (): void => stop.abort(given?.reason)
+  async function* readUntilClosed(): AsyncGenerator<Value, void> {
+    given?.throwIfAborted()
+    given?.addEventListener('abort', forward)
+    try {
+      yield* read(stop.signal)
+    } catch (error) {
+      if (given?.aborted || !stop.signal.aborted) throw error
+    } finally {
+      given?.removeEventListener('abort', forward)
+    }
+  }
+  const values = readUntilClosed()
   let started: Promise<void> | undefined
   const start = (): Promise<void> => {
     started ??= values.next().then(() => {})
@@ -80,7 +98,10 @@ function toStream<Value>(values: AsyncGenerator<Value, void>): Stream<Value> {
   return {
     start,
     next: () => start().then(() => values.next()),
-    return: () => values.return(),
+    return() {
+      stop.abort()
+      return values.return()
+    },
     [Symbol.asyncIterator]() {
       return this
     },
@@ -145,12 +166,9 @@ class WatchValues {
 
   /** Returns whether no node has the entries after the position, or the position belongs to another log or version. */
   canStartOver(error: unknown): boolean {
-    // A watch with a feed has no position to drop, so the same request would fail again.
+    // Without a position to drop, the same request would fail again. A watch with a feed has none.
     const hasPosition = !this.isFirst && this.last?.name !== 'item'
-    return (
-      error instanceof ServiceError &&
-      (error.code === 'superseded' || (error.code === 'too-old' && hasPosition))
-    )
+    return hasPosition && error instanceof ServiceError && ['superseded', 'too-old'].includes(error.code)
   }
 
   #addMissedDeletions(rows: readonly Change[]): readonly Change[] {

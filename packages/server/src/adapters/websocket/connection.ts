@@ -43,6 +43,8 @@ const lingerMs = 100
 /** Close codes of RFC 6455, section 7.4.1. */
 const closeCodes = { goingAway: 1001, policyViolation: 1008 }
 
+const separatorByte = messageSeparator.charCodeAt(0)
+
 const pong = formatMessage(['pong'])
 
 export class WebSocketConnection implements Holder {
@@ -80,7 +82,7 @@ export class WebSocketConnection implements Holder {
       this.#partialBytes += length + pieceOverheadBytes
     })
     socket.on('data', this.#update).once('close', () => this.#end())
-    webSocket.on('message', (frame) => this.#receive(frame.toString()))
+    webSocket.on('message', (frame) => this.#receive(frame as Buffer))
     webSocket.on('pong', ({ length }) => {
       this.#readAtMs = performance.now()
       // Pongs alone must not add up. Between the fragments of a frame, they must not hide it.
@@ -159,9 +161,16 @@ export class WebSocketConnection implements Holder {
     this.#calls.delete(id)
   }
 
-  #receive(frame: string): void {
+  #receive(frame: Buffer): void {
     this.#partialBytes = 0
-    const messages = frame.split(messageSeparator, frameLimits.messagesMax + 1)
+    const messages: string[] = []
+    // Each message is decoded alone. A slice of one string would keep the whole frame in memory while its call waits.
+    for (let start = 0; start <= frame.length && messages.length <= frameLimits.messagesMax; ) {
+      const found = frame.indexOf(separatorByte, start)
+      const end = found === -1 ? frame.length : found
+      messages.push(frame.toString('utf8', start, end))
+      start = end + 1
+    }
     if (messages.length > frameLimits.messagesMax)
       return void this.#reject(`A frame must have at most ${frameLimits.messagesMax} messages`)
     this.#inbox.push(...messages)

@@ -3,6 +3,8 @@
 import { once } from 'node:events'
 import { get } from 'node:http'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
 import { connect } from '@quorate/client'
 import { defineMachine } from '@quorate/core'
 import { suite } from 'uvu'
@@ -37,6 +39,12 @@ const service = defineService({
     text: query(z.int(), (_, length) => 'x'.repeat(length)),
     gated: define.query({ ...plain, run: () => new Promise<void>((open) => gates.push(open)) }),
     never: define.query({ ...plain, waits: true, run: (_, call) => call.until(() => false, Boolean) }),
+    neverFor: define.query({
+      ...plain,
+      input: z.string(),
+      waits: true,
+      run: (_, call) => call.until(() => false, Boolean),
+    }),
   },
   watches: {
     endless: define.watch({
@@ -204,6 +212,23 @@ test('calls beyond the budget wait, also after cancellations, and another client
   await until(() => gates.length === 3_000 - running)
   openGates()
   await calls
+})
+
+test('a call that waits keeps only its own message in memory, and not its frame', async () => {
+  setFlagsFromString('--expose-gc')
+  const measureHeap = (): number => {
+    runInNewContext('gc')()
+    return process.memoryUsage().heapUsed
+  }
+  using socket = await RawSocket.open(group.url(1))
+  const before = measureHeap()
+  for (let id = 1; id <= 400; id++)
+    socket.webSocket.send(
+      `["call",${id},"/queries/neverFor",{"holdMs":50000}]\n"${'x'.repeat(20)}"\x1e["ping"]\n${'x'.repeat(120_000)}`,
+    )
+  await until(async () => (await countPolls(group.node(1))) === 400)
+  const bytesPerCall = (measureHeap() - before) / 400
+  ok(bytesPerCall < 40_000, `${bytesPerCall} bytes`)
 })
 
 test('a client that reads gets each of many long responses at its first attempt', async () => {
