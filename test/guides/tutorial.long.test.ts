@@ -91,6 +91,9 @@ test('each step works, from a clone to three hosts', async () => {
   ok(existsSync(join(project, 'dist/tickets.mjs')))
 })
 
+const untilActive = (id: number): Promise<void> =>
+  until('the node', async () => (await host(id).exec('systemctl is-active tickets')).code === 0)
+
 /** Holds one seat after the other, until its input ends. A command that is applied twice fails as `taken`. */
 const load = `
 import assert from 'node:assert/strict'
@@ -121,10 +124,11 @@ test('a client loses nothing and sees no error during a reboot and the upgrade',
   const untilProgress = async (): Promise<void> => {
     const { length } = client.output
     await waitUntil(() => client.output.length > length + 100 || client.child.exitCode !== null)
+    ok(client.output.length > length + 100, client.errors)
   }
   await untilProgress()
   await host(1).reboot()
-  await until('the node', async () => (await host(1).exec('systemctl is-active tickets')).code === 0)
+  await untilActive(1)
   await untilProgress()
   await follow(upgrade)
   await untilProgress()
@@ -177,8 +181,6 @@ test('so is a build that fails at its start, also after an interrupted attempt',
     await serve(defineService({ ...service.definition, machine, setup }), { name: process.env.NAME ?? 'tickets' })`)
   const written = 'cmp -s other.mjs /usr/local/lib/tickets/tickets.mjs'
   await host(2).run(`./other.mjs install & until ${written}; do sleep 0.01; done; kill -KILL $!`)
-  await host(2).run('systemctl restart --no-block tickets')
-  await until('the failure', async () => (await host(2).exec('systemctl is-active tickets')).code !== 0)
   await failToInstall('./other.mjs install', /does not start: .*No database.*\nThe old build runs again/)
   await checkWorks()
 })
@@ -199,6 +201,8 @@ test('nothing of the host is taken over or removed because it has the name of th
     ['backup', /the user backup/],
     ['ssh', /the unit ssh.service/],
     ['dpkg', /\/usr\/bin\/dpkg, .*\/var\/lib\/dpkg/],
+    ['lock', /\/run\/lock/],
+    ['user', /\/run\/user/],
     ['mine', /\/usr\/local\/bin\/mine/],
     ['Tickets', /lower-case/],
   ] as const)
@@ -211,7 +215,20 @@ test('the service stops and starts with Corosync, and is not installed without i
   await host(2).run('systemctl stop corosync')
   is((await host(2).exec('systemctl is-active tickets')).stdout, 'inactive\n')
   await failToInstall('./tickets.mjs install', /Corosync is stopped/)
-  await host(2).run('systemctl start corosync tickets')
+  await host(2).run('systemctl start corosync')
+  await untilActive(2)
+  await checkWorks()
+})
+
+test('a node that the group needs is not restarted, and a node without a majority is no success', async () => {
+  await host(3).run('systemctl stop tickets')
+  await failToInstall('./tickets.mjs install', /voters are not ready: 3\./)
+  await checkWorks()
+  await host(1).run('systemctl stop tickets')
+  await host(2).run('systemctl stop tickets')
+  await failToInstall('./tickets.mjs install', /its node is not primary \(no-quorum/)
+  for (const id of [1, 3]) await host(id).run('systemctl start tickets')
+  await untilActive(2)
   await checkWorks()
 })
 

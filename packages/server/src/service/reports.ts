@@ -55,6 +55,8 @@ export interface OtherGroup {
   readonly group: string
   /** Name of its CLI. */
   readonly cli: string
+  /** `majority` or `votequorum`. */
+  readonly policy: string
   /** Node ids of its voters. During a change, these are the old and the new ones. */
   readonly voters: readonly number[]
 }

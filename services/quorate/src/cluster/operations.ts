@@ -271,11 +271,13 @@ export const queries = {
 function checkOtherVotes(groups: NonNullable<ServiceNode['otherGroups']>, nodeid: number): void {
   const steps = groups
     .filter(({ voters }) => voters.includes(nodeid))
-    .map(({ group, cli, voters }) =>
-      voters.length > 1
-        ? `Node ${nodeid} votes in the group ${group}. First run "${cli} members remove ${nodeid}"`
-        : `Node ${nodeid} is the only voter of the group ${group}. First run "${cli} members add" for another node, or "${cli} uninstall" on all hosts`,
-    )
+    .map(({ group, cli, policy, voters }) => {
+      const step =
+        policy === 'majority' && voters.length > 1
+          ? `First run "${cli} members remove ${nodeid}". If that host is up, also run "${cli} uninstall" there, and move its data away`
+          : `That group cannot give up this voter. First run "${cli} backup", and "${cli} uninstall" on all hosts. Restore the backup after the removal`
+      return `Node ${nodeid} votes in the group ${group}. ${step}`
+    })
   if (steps.length > 0) throw new RequestError(409, 'votes-elsewhere', [...new Set(steps)].join('. '))
 }
 

@@ -14,7 +14,12 @@ const processGroup = 'quorate:groups'
 const repeatMs = 5_000
 
 /** Give each new field a default, because the services of a cluster have different builds. */
-const announcement = z.object({ group: z.string(), cli: z.string(), voters: z.array(z.int()) })
+const announcement = z.object({
+  group: z.string(),
+  cli: z.string(),
+  policy: z.string(),
+  voters: z.array(z.int()),
+})
 
 const formatMember = ({ nodeid, pid }: Member): string => `${nodeid}/${pid}`
 
@@ -55,9 +60,9 @@ export class OtherGroups {
   }
 
   readonly #announce = (): void => {
-    const { nodeids, next } = this.#replica.status.voters
+    const { nodeids, next, policy } = this.#replica.status.voters
     const voters = [...new Set([...nodeids, ...(next ?? [])])]
-    this.#channel?.send(Buffer.from(JSON.stringify({ group: this.#group, cli: cliName(), voters })))
+    this.#channel?.send(Buffer.from(JSON.stringify({ group: this.#group, cli: cliName(), policy, voters })))
   }
 
   readonly #receive = (event: TransportEvent): void => {

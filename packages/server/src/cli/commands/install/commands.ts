@@ -1,7 +1,8 @@
 // The commands `install` and `uninstall`, with which the one-file build of a service sets itself up on a host.
 
-import { readFileSync, realpathSync, rmSync } from 'node:fs'
+import { readFileSync, realpathSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
+import { pause } from '@quorate/client/base'
 import { CliError, type Command, plain } from '../../command-line/index.ts'
 import { defaultSocket } from '../../command-line/nodes.ts'
 import { readIfExists, replaceFile } from '../../host/files.ts'
@@ -19,10 +20,11 @@ export function installCommands(cli: Command, shell: Shell, directPort: number):
   const notes = `
 Run it as root on one host after the other. It creates the user ${service.name}, its access to Corosync, the command
 ${paths.cli}, and a sandboxed unit that keeps its data in ${paths.data}. The hosts connect to each
-other on TCP port ${directPort}. Put settings such as QUORATE_PORT into ${paths.settings}.
+other on TCP port ${directPort}. Put settings such as QUORATE_PORT and QUORATE_DIRECT_PORT into ${paths.settings}.
 
 If the group exists, the command waits until the node has caught up. If the new build fails to start, the old
-one is put back, unless that fails too. Both cases exit with 1. It is safe to repeat the command.`
+one is put back, unless that fails too. Both cases exit with 1. It is safe to repeat the command. It restarts
+no node that the group needs because other voters are away.`
 
   cli.commandsGroup('Commands for this host:')
   cli
@@ -43,10 +45,7 @@ one is put back, unless that fails too. Both cases exit with 1. It is safe to re
     .command('uninstall')
     .description('stop the service on this host, and remove it; keeps its data and its settings')
     .option('--json', 'print the result as JSON')
-    .addHelpText(
-      'after',
-      `\nThe node keeps its vote. To take it, first run "${service.name} members remove".`,
-    )
+    .addHelpText('after', `\nThe node keeps its vote: see "${service.name} members remove".`)
     .action(async ({ json }) => {
       await checkOwnership(service)
       await removeService(service)
@@ -66,6 +65,7 @@ async function install(
   const files = { [paths.build]: readOwnBuild(), ...formatFiles(service, process.execPath) }
   await checkOwnership(service)
   await checkCluster(service)
+  if (readUnit(name)?.['ActiveState'] === 'active') await checkOtherVoters(shell)
   await addUser(service)
   const previous = savePrevious(service)
   using _ = noteInterruption(shell, 'The installation is not complete. Repeat this command')
@@ -78,7 +78,6 @@ async function install(
   }
   if (start.state === 'blocked')
     throw new CliError(1, plain(`The build runs, but its node is ${start.reason}. See "${name} status"`))
-  rmSync(paths.previous, { force: true })
   return start
 }
 
@@ -92,11 +91,34 @@ function readOwnBuild(): string {
   )
 }
 
+const connectOwnNode = ({ group }: Shell): GroupClient =>
+  new GroupClient({ urls: [`unix:${defaultSocket(group)}`], webSocket: false })
+
+/** Time in which a node that has just been upgraded reports that it is ready, in milliseconds. */
+const reportMs = 5_000
+
+/** @throws {CliError} the group depends on this node, because other voters are away */
+async function checkOtherVoters(shell: Shell): Promise<void> {
+  await using client = connectOwnNode(shell)
+  for (const endMs = performance.now() + reportMs; ; await pause(250, shell.signal)) {
+    shell.signal.throwIfAborted()
+    const { node: own, nodes, voters, quorum } = await client.status()
+    const others = nodes.filter(({ node }) => node !== own && voters.nodeids.includes(node))
+    const away = others.filter(({ state }) => state !== 'ready').map(({ node }) => node)
+    if (!quorum || away.length === 0 || 2 * (others.length - away.length) > voters.nodeids.length) return
+    if (performance.now() > endMs)
+      throw new CliError(
+        1,
+        `A restart would stop the group, because these voters are not ready: ${away.join(', ')}. Bring them back. To install anyway, first run "systemctl stop ${shell.name}"`,
+      )
+  }
+}
+
 /** Returns the files to which a failed upgrade returns. They are on disk, because the command may be interrupted. */
 function savePrevious(service: InstalledService): Files | null {
   const { previous } = locateFiles(service)
   const saved = readIfExists(previous)
-  if (saved !== null && readUnit(service.name)?.['ActiveState'] !== 'active') return JSON.parse(`${saved}`)
+  if (saved !== null) return JSON.parse(`${saved}`)
   const files = readFiles(service)
   if (files !== null) replaceFile(previous, JSON.stringify(files), 0o600)
   return files
@@ -114,16 +136,14 @@ async function rollBack(
   shell.problem('The new build has failed. Trying the old one')
   await writeFiles(service, previous)
   const start = await restartService(shell)
-  if (start.state !== 'failed') {
-    rmSync(locateFiles(service).previous)
+  if (start.state !== 'failed')
     return `The old build runs again${start.state === 'blocked' ? plain(`, but its node is ${start.reason}`) : ''}`
-  }
   await writeFiles(service, files)
   return `${plain(`Neither does the old one: ${start.reason}`)}\n${retry}`
 }
 
 /** If this node was the last with the old build, waits for the switch. @throws {CliError} the switch has failed */
 async function describeGroup(shell: Shell): Promise<string> {
-  await using client = new GroupClient({ urls: [`unix:${defaultSocket(shell.group)}`], webSocket: false })
+  await using client = connectOwnNode(shell)
   return describeUpgrade(await waitForSwitch(client, shell, 'The build is installed'), shell)
 }

@@ -16,7 +16,7 @@ type FileName = 'home' | 'build' | 'previous' | 'cli' | 'unit' | 'stopUnit' | 'a
 export const locateFiles = ({ name, group }: InstalledService): Readonly<Record<FileName, string>> => ({
   home: `/usr/local/lib/${name}`,
   build: `/usr/local/lib/${name}/${name}.mjs`,
-  /** Has the files of the last working installation, until an upgrade has succeeded. */
+  /** Has the files of the last working installation, until the unit has become ready. */
   previous: `/usr/local/lib/${name}/previous.json`,
   cli: `/usr/local/bin/${name}`,
   unit: `/etc/systemd/system/${name}.service`,
@@ -66,6 +66,7 @@ Environment=NODE_ENV=production QUORATE_STORAGE=${paths.data} QUORATE_OPERATOR=$
 Environment=QUORATE_DIRECT_PORT=${directPort}
 EnvironmentFile=-${paths.settings}
 ExecStart=${paths.cli}
+ExecStartPost=+/bin/rm -f ${paths.previous}
 ExecReload=/bin/kill -HUP $MAINPID
 SyslogIdentifier=${name}
 StateDirectory=${group}

@@ -3,6 +3,7 @@
 import { existsSync, mkdirSync, readdirSync, realpathSync, rmSync, statSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { CliError } from '../../command-line/index.ts'
+import { defaultSocket } from '../../command-line/nodes.ts'
 import { corosyncPaths, readNodeList } from '../../host/corosync-conf.ts'
 import { execute } from '../../host/execute.ts'
 import { readIfExists, replaceFile } from '../../host/files.ts'
@@ -41,23 +42,33 @@ export async function checkOwnership(service: InstalledService): Promise<void> {
   const paths = locateFiles(service)
   const user = await findUser(name)
   const isForeign = (path: string): boolean => readIfExists(path)?.includes(formatMark(name)) === false
-  const data = statSync(paths.data, { throwIfNoEntry: false })
-  // systemd gives this folder to the service's user. A restore leaves one that belongs to root.
-  const isDataForeign =
-    data !== undefined &&
-    data.uid !== user?.uid &&
-    (data.uid !== 0 || readdirSync(paths.data).some((each) => !/^(storage|lock|lost\+found)$/.test(each)))
+  /** systemd gives such a folder to the service's user. One of root is fine if a restore or a run by hand has left it. */
+  const isForeignFolder = (path: string, ownNames: RegExp): boolean => {
+    const uid = statSync(path, { throwIfNoEntry: false })?.uid
+    if (uid === undefined || uid === user?.uid) return false
+    return uid !== 0 || readdirSync(path).some((each) => !ownNames.test(each))
+  }
+  const isDataForeign = isForeignFolder(paths.data, /^(storage|lock|lost\+found)$/)
+  if (isDataForeign && existsSync(`${paths.data}/storage`))
+    fail(
+      `${paths.data} has another owner, or other files. If it has the data of this service, move these files away, and run "chown root ${paths.data}". Otherwise, change the option group of serve`,
+    )
+  const runtime = dirname(defaultSocket(group))
+  // A folder of the system, such as /run/lock, may be empty. But only ours is private.
+  const isRuntimeForeign =
+    isForeignFolder(runtime, /^operator/) || (existsSync(runtime) && statSync(runtime).mode % 64 !== 0)
   const taken = [
     ...listGenerated(service).filter(isForeign),
     ...[`/usr/bin/${name}`, `/usr/sbin/${name}`].filter((path) => existsSync(path)),
     ...(existsSync(paths.home) && user === null ? [paths.home] : []),
     ...(isDataForeign ? [paths.data] : []),
+    ...(isRuntimeForeign ? [runtime] : []),
     ...(hasServiceUnit(name) && !existsSync(paths.unit) ? [`the unit ${name}.service`] : []),
     ...(user !== null && user.comment !== userComment ? [`the user ${name}`] : []),
   ]
   if (taken.length > 0)
     fail(
-      `This host uses the name of the service for something else: ${taken.join(', ')}. Remove that, or change the options name and group of serve`,
+      `This host uses the name of the service for something else: ${taken.join(', ')}. Change the options name and group of serve`,
     )
 }
 

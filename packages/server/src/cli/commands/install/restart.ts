@@ -38,7 +38,7 @@ export async function restartService(shell: Shell): Promise<Start> {
     if (state === 'active' && NRestarts === '0') return { state: 'ready' }
     const isQueued = state !== 'activating' && Boolean(Job)
     if (isQueued || state === undefined) continue
-    if (step !== 'start' || NRestarts !== '0')
+    if (!step?.startsWith('start') || NRestarts !== '0')
       return { state: 'failed', reason: readLastError(name, startedMs) || 'The process has ended' }
     const missing = /^not primary \(bootstrap, missing nodes: (.*?)\)/.exec(text)?.[1]
     if (missing !== undefined) return { state: 'bootstrap', missing: missing.split(', ').map(Number) }
