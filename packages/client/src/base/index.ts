@@ -1,7 +1,12 @@
 // Public exports of `@quorate/client/base`: the parts from which all clients are built, and what servers share with them.
 
+import { describeApplication as describe } from '#transport'
+
+// A re-export would put `#transport` into the declarations, and older TypeScript set-ups cannot resolve it.
+/** Names this process and its host; `undefined` in a browser. */
+export const describeApplication: (file?: string) => string | undefined = describe
+
 export { TransientMap } from '@quorate/lease/internal'
-export { describeApplication } from '#transport'
 export { connectAdmin, connectThrough } from '../connect.ts'
 export { type InputOf, type ResultOf, ServiceCalls } from './calls.ts'
 export { orNull } from './conditions.ts'
