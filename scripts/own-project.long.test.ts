@@ -60,7 +60,8 @@ async function findPorts(first = 20_000 + (process.pid % 10_000)): Promise<numbe
 test('one command creates a project, whose tests pass', async () => {
   const { end, errors } = await create('tickets')
   is(end, 0, errors)
-  match(await shell('npm test'), /pass 2\n/)
+  // With this variable of our own test runner, the project's would print no report.
+  match(await shell('env -u NODE_TEST_CONTEXT npm test'), /pass 2\n/)
 })
 
 test('a folder with files, or with a name that no service can have, is rejected', async () => {
