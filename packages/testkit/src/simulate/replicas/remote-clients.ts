@@ -14,17 +14,26 @@ export interface RemoteCommand {
   readonly notAfterMs: number
 }
 
-/** The sequence number that each client's last applied command has. */
-export type RemoteState = Record<string, number>
+/** For each client, the numbers of its applied commands, and the cluster time until which the group keeps its record. */
+export type RemoteState = Record<string, { sequences: number[]; keptUntilMs: number }>
 
-/** The reducer `remote`. It reports a command that it gets twice, or after a later one. */
+/** A record outlives the latest deadline of its commands by this time (R10.12). */
+const graceMs = 10_000
+
+/** The reducer `remote`. It reports a command that it gets twice, or after a later one that the group must remember. */
 export function applyRemote(
   applied: RemoteState,
-  { client, sequence }: RemoteCommand,
+  { client, sequence, notAfterMs }: RemoteCommand,
   context: Context,
 ): number {
-  if (sequence <= (applied[client] ?? 0)) context.emit({ what: 'repeated', key: `${client}.${sequence}` })
-  applied[client] = sequence
+  const { sequences = [], keptUntilMs = 0 } = applied[client] ?? {}
+  const isKept = context.now <= keptUntilMs
+  if (sequences.includes(sequence) || (isKept && sequence < (sequences.at(-1) ?? 0)))
+    context.emit({ what: 'repeated', key: `${client}.${sequence}` })
+  applied[client] = {
+    sequences: [...sequences, sequence],
+    keptUntilMs: Math.max(keptUntilMs, notAfterMs + graceMs),
+  }
   return sequence
 }
 
