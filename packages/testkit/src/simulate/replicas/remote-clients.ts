@@ -15,7 +15,7 @@ export interface RemoteCommand {
 }
 
 /** For each client, the numbers of its applied commands, and the cluster time until which the group keeps its record. */
-export type RemoteState = Record<string, { sequences: number[]; keptUntilMs: number }>
+export type RemoteState = Record<string, { sequences: readonly number[]; keptUntilMs: number }>
 
 /** A record outlives the latest deadline of its commands by this time (R10.12). */
 const graceMs = 10_000
