@@ -137,7 +137,7 @@ export class Nodes {
         signal?.throwIfAborted()
         const node = this.current
         const timeouts = this.#chooseTimeouts(request, endMs, failed)
-        // A stream outlasts this loop, and must keep the caller's signal.
+        // A stream continues after this loop, and must keep the caller's signal.
         const stop = (create === null && failed?.signal) || signal
         const outcome = this.#isClosed ? closed : this.#judge(await node.send(request, timeouts, stop))
         if (!(outcome instanceof NoResponse)) return outcome
