@@ -1,4 +1,4 @@
-// What a client promises about its connection, over a WebSocket and over plain HTTP.
+// The promises of a client about its connection, over a WebSocket and over plain HTTP.
 
 import { once } from 'node:events'
 import { createServer } from 'node:http'

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { build } from 'esbuild'
 import { equal, is, match } from 'uvu/assert'
 import { root } from '../../../scripts/root.ts'
+import { home } from '../../support/deploy/host.ts'
 import { host, hostSuite, installCluster, until, untilReady } from './set-up.ts'
 
 const test = hostSuite('bursts')
@@ -22,7 +23,7 @@ import { request } from 'node:http'
 import { text } from 'node:stream/consumers'
 
 const [unit, path, count] = process.argv.slice(2)
-const body = readFileSync('/root/body')
+const body = readFileSync('${home}/body')
 const options = { socketPath: '/run/' + unit + '/operator', path, method: 'POST', agent: false }
 async function send() {
   const sent = request({ ...options, headers: { 'content-type': 'application/json' } }).end(body)
@@ -35,9 +36,9 @@ console.log([...new Set(await Promise.all(responses))].join(''))`
 
 /** Sends concurrent requests to a service on one host. Returns the distinct responses. */
 function post(unit: string, path: string, body: unknown, count = 1, id = 1): Promise<string> {
-  host(id).write('/root/client.mjs', client)
-  host(id).write('/root/body', JSON.stringify(body))
-  return host(id).run(`${node} /root/client.mjs ${unit} ${path} ${count}`)
+  host(id).write(`${home}/client.mjs`, client)
+  host(id).write(`${home}/body`, JSON.stringify(body))
+  return host(id).run(`${node} ${home}/client.mjs ${unit} ${path} ${count}`)
 }
 
 test.before(installCluster)
@@ -48,7 +49,7 @@ test('transactions that copy large values restart no node', async () => {
   const keys = Array.from({ length: 100 }, (_, place) => btoa(`burst/${place}`))
   const value = btoa('x'.repeat(1_500_000))
   for (const key of keys) {
-    host(1).write('/root/body', JSON.stringify({ key, value }))
+    host(1).write(`${home}/body`, JSON.stringify({ key, value }))
     await host(1).run('curl -sf --unix-socket /run/quorate/operator --json @body http://localhost/v3/kv/put')
   }
   const copy = (some: readonly string[], count: number): Promise<string> => {

@@ -1,4 +1,4 @@
-// What a call remembers once an attempt has failed. Most calls never need it.
+// The state that a call keeps once an attempt has failed. Most calls never need it.
 
 import { allowManyListeners } from '@quorate/lease/internal'
 import { type Attempt, Silence } from './attempt.ts'

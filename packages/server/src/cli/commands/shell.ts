@@ -18,7 +18,7 @@ import { findServiceProblem } from '../host/unit-state.ts'
 import { Failover } from './failover.ts'
 import { GroupClient } from './group-client.ts'
 
-/** What the shared commands must know about a service. */
+/** The facts about a service that the shared commands need. */
 export interface ServiceInfo {
   /** Name of the CLI, and of the systemd unit. */
   readonly name: string
