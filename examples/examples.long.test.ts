@@ -109,7 +109,7 @@ test('lock-service: an expired lock passes to a waiting caller, and the CLI call
   equal(await acquire('a').exit, [0, null])
   const second = acquire('a')
   equal([await second.exit, second.output], [[3, null], "taken: ann holds 'a'\n"])
-  await watch.expect(/^{"key":"a","after":{"holder":"ann"/m)
+  await watch.expect(/^\[{"key":"a","after":{"holder":"ann"/m)
   // As with `| head -1`, the watch stops when it finds that nobody reads its next line.
   watch.child.stdout?.destroy()
   await acquire('b').exit

@@ -387,7 +387,9 @@ test('runs are listed by pages, the newest first, and a waiting one can be stopp
 })
 
 test('a client that follows a run learns how much of a long output it has missed', async () => {
-  const server = createServer((_, response) => {
+  const server = createServer(({ method }, response) => {
+    // This stand-in has no WebSocket.
+    if (method === 'GET') return void response.writeHead(404).end()
     response.writeHead(200, { 'content-type': 'text/event-stream' })
     response.write(
       eventText('item', { type: 'output', text: 'abc', end: 3 }) +
