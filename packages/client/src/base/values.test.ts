@@ -81,9 +81,13 @@ test('a value that cannot be sent is refused with its place', () => {
 
 test('malformed typed JSON is refused', () => {
   const deep = JSON.parse(`${'['.repeat(30_000)}${']'.repeat(30_000)}`)
-  const kinds = ['number', 'bigint', 'date', 'bytes', 'map', 'set', 'object', 'other']
+  const kinds = ['undefined', 'number', 'bigint', 'date', 'bytes', 'map', 'set', 'object', 'other']
   const malformed = kinds.flatMap((kind) => ['?', {}, true].map((content) => ({ [`$${kind}`]: content })))
-  for (const json of [deep, { $map: [1] }, { $map: [[1]] }, { $bigint: '1', more: 1 }, ...malformed])
+  const padded = [{ $bigint: '1' }, { $undefined: null }, { $date: null }].map((each) => ({
+    ...each,
+    more: 1,
+  }))
+  for (const json of [deep, { $map: [1] }, { $map: [[1]] }, ...padded, ...malformed])
     throws(
       () => typedJson.decode(json),
       (error: unknown) => error instanceof TypeError,

@@ -124,12 +124,13 @@ function decode(json: unknown, depth: number): unknown {
   if (!tag.startsWith('$')) return mapFields(json, keys, inner)
   const content: unknown = Reflect.get(json, tag)
   const kind = tag.slice(1)
-  if (kind === 'undefined') return undefined
+  if (keys.length > 1) return malformed(tag)
+  if (kind === 'undefined' && content === null) return undefined
   if (kind === 'date' && content === null) return new Date(Number.NaN)
   const value = Array.isArray(content)
     ? content.map((item) => (kind === 'set' ? inner(item) : mapPair(item, inner)))
     : content
-  return (keys.length === 1 ? fromPlainForm(kind, value) : undefined) ?? malformed(tag)
+  return fromPlainForm(kind, value) ?? malformed(tag)
 }
 
 const mapPair = (pair: unknown, change: (part: unknown) => unknown): unknown =>

@@ -4,6 +4,7 @@
 
 import type { Identity } from '@quorate/client'
 import type { Role } from '../access/rules.ts'
+import { isUser } from '../access/users.ts'
 import { RequestError } from '../errors.ts'
 import type { Log } from '../overload/log-limits.ts'
 import { MinuteSums } from '../overload/log-limits.ts'
@@ -64,7 +65,8 @@ export class Audit {
 
   /** Logs a request that was rejected before its action. */
   reject(request: AuditedRequest, status: number): void {
-    const { name } = request.identity
+    // A service can have any number of users, so they share one limit.
+    const name = isUser(request.identity) ? 'user:*' : request.identity.name
     const count = this.#rejections.add(name, 1)
     if (count <= rejectionsMax) this.#writeStatus(request, status)
     if (count === rejectionsMax + 1 && this.#log !== null)

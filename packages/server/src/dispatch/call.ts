@@ -7,6 +7,7 @@ import { QuorateError, Rejection } from '@quorate/core'
 import { Scope } from '../access/prefixes.ts'
 import { callerOf } from '../access/users.ts'
 import { RequestError } from '../errors.ts'
+import type { FairScheduler } from '../overload/fair-scheduler.ts'
 import type { Call, QueryCall } from '../service/call.ts'
 import type { ServiceVersion } from '../service/define-service.ts'
 import type { AnyOperation } from '../service/operation.ts'
@@ -30,6 +31,7 @@ export class ReadCall implements QueryCall {
   /** Fires when the call must stop waiting. `null` if the operation never waits. */
   hold: AbortSignal | null = null
   readonly #peer: Peer
+  readonly #scheduler: FairScheduler
   /** Name of the operation, for reports. */
   readonly #name: string
 
@@ -37,6 +39,7 @@ export class ReadCall implements QueryCall {
     { node, context, version: { machine } }: Instance,
     { peer, isStale }: CallRequest,
     name: string,
+    scheduler: FairScheduler,
   ) {
     this.node = node
     this.context = context
@@ -44,6 +47,7 @@ export class ReadCall implements QueryCall {
     // While the group runs an older version, only a read can tell whether its state has this version's shape.
     this.isStale = isStale && (machine === undefined || [0, machine.version].includes(node.replica.version))
     this.#peer = peer
+    this.#scheduler = scheduler
     this.#name = name
   }
 
@@ -69,7 +73,10 @@ export class ReadCall implements QueryCall {
 
   async read<T>(select: (state: unknown) => T): Promise<Awaited<T>> {
     const timed = reportIfSlow(this.node, this.#name, select)
-    return await (this.isStale ? timed(this.#state) : this.node.read(timed))
+    // After an `await` in the operation, the scheduler no longer knows the client.
+    return await this.#scheduler.runFor(this.#peer.client, () =>
+      this.isStale ? timed(this.#state) : this.node.read(timed),
+    )
   }
 
   page<Row, Item>(
@@ -146,8 +153,13 @@ export class CommandCall extends ReadCall implements Call {
   #forgotten = 0
 
   /** @param checked `null` in a hand-written route */
-  constructor(instance: Instance, request: CallRequest, checked: CheckedCall | null) {
-    super(instance, request, checked?.name ?? 'routes')
+  constructor(
+    instance: Instance,
+    request: CallRequest,
+    checked: CheckedCall | null,
+    scheduler: FairScheduler,
+  ) {
+    super(instance, request, checked?.name ?? 'routes', scheduler)
     const given = request.idempotency
     this.idempotencyKey = given?.sequence === undefined ? given?.key : `${given.sequence}${given.key}`
     this.#statuses = instance.version.statuses

@@ -12,6 +12,7 @@ import type { UserSource } from '../access/users.ts'
 import { isUser } from '../access/users.ts'
 import type { RequestError } from '../errors.ts'
 import type { FairScheduler, Requester } from '../overload/fair-scheduler.ts'
+import type { JsonSize } from '../overload/json-values.ts'
 import type { Call, QueryCall } from '../service/call.ts'
 import type { AnyOperation } from '../service/operation.ts'
 import type { Audit, AuditedRequest } from './audit.ts'
@@ -20,6 +21,7 @@ import { CommandCall, ReadCall, versionSwitched } from './call.ts'
 import type { EventStreams } from './event-streams.ts'
 import type { Failures } from './failures.ts'
 import { blameQuery } from './failures.ts'
+import { InputBudget } from './input-budget.ts'
 import type { Input } from './inputs.ts'
 import { readInput } from './inputs.ts'
 import type { Polls } from './polls.ts'
@@ -42,6 +44,7 @@ export interface CallRequest {
   readonly codec: Codec
   /** The input as parsed JSON. */
   readonly body: unknown
+  readonly bodySize: JsonSize
   readonly isStale: boolean
   readonly holdMs: number
   readonly idempotency: Pick<Idempotency, 'key' | 'sequence' | 'notAfterMs'> | undefined
@@ -75,6 +78,7 @@ export class Dispatcher {
   /** By path. */
   readonly targets: ReadonlyMap<string, Target>
   readonly #options: DispatcherOptions
+  readonly #inputs = new InputBudget()
 
   constructor(services: readonly OpenService[], options: DispatcherOptions) {
     this.services = services
@@ -142,7 +146,7 @@ export class Dispatcher {
     request: CallRequest,
     code: (call: Call) => Result,
   ): Promise<Awaited<Result>> {
-    const call = new CommandCall(instance, request, null)
+    const call = new CommandCall(instance, request, null, this.#options.scheduler)
     try {
       return await code(call)
     } catch (error) {
@@ -158,7 +162,7 @@ export class Dispatcher {
     // The adapter has asked the right service, so the group has switched since.
     if (this.#isForeignUser(target, identity)) throw versionSwitched()
     checkRule(identity, ruleOf(operation))
-    const input = readInput(request, name, operation.input)
+    const input = readInput(request, name, operation)
     checkNames(identity, operation, input.parsed)
     return { instance, operation, name, request, input }
   }
@@ -167,10 +171,12 @@ export class Dispatcher {
     const { failures, polls, scheduler } = this.#options
     const { instance, operation, name, request, input } = checked
     const isCommand = operation.kind === 'commands'
-    const command = isCommand ? new CommandCall(instance, request, checked) : null
+    const command = isCommand ? new CommandCall(instance, request, checked, scheduler) : null
+    let releaseInput: (() => void) | null = null
     try {
+      releaseInput = this.#inputs.take(checked)
       if (operation.kind === 'watches') return await openWatch({ ...checked, operation }, this.#options)
-      const call = command ?? new ReadCall(instance, request, name)
+      const call = command ?? new ReadCall(instance, request, name, scheduler)
       const run = (hold: AbortSignal | null): unknown => {
         call.hold = hold
         return operation.run(input.parsed, call as CommandCall)
@@ -183,6 +189,8 @@ export class Dispatcher {
     } catch (error) {
       const facts = { statuses: instance.version.statuses, codec: request.codec, ...command?.facts }
       throw failures.describe(isCommand ? error : blameQuery(name, error), facts)
+    } finally {
+      releaseInput?.()
     }
   }
 }

@@ -4,6 +4,8 @@ import { type Codec, fromPlainForm, plainJson } from '@quorate/client/base'
 import { QuorateError, type Schema } from '@quorate/core'
 import { parseInput as parseWithSchema } from '@quorate/core/internal'
 import { RequestError, ServiceBug } from '../errors.ts'
+import { bodyBytesMax } from '../overload/limits.ts'
+import type { AnyOperation } from '../service/operation.ts'
 import type { CallRequest } from './dispatcher.ts'
 
 /** The input of a request. */
@@ -17,8 +19,14 @@ export interface Input {
   readonly parsed: unknown
 }
 
-/** @throws {RequestError} `bad-request`, and as `parseInput` */
-export function readInput({ codec, body }: CallRequest, name: string, schema: Schema | null): Input {
+/** @throws {RequestError} `body-too-large`, `bad-request`, and as `parseInput` */
+export function readInput(
+  { codec, body, bodySize }: CallRequest,
+  name: string,
+  { input: schema, inputBytesMax = bodyBytesMax }: AnyOperation,
+): Input {
+  if (bodySize.bytes > inputBytesMax)
+    throw new RequestError(413, 'body-too-large', `The body must have at most ${inputBytesMax} bytes`)
   const given = decode(codec, body)
   if (schema === null && given !== undefined)
     throw new RequestError(400, 'bad-request', `'${name}' takes no input. Send no body`)

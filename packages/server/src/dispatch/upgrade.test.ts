@@ -8,6 +8,7 @@ import { z } from 'zod'
 import { patientLimits } from '../counter.test-support.ts'
 import { DevGroup } from '../node/dev-group.ts'
 import { defineService } from '../service/define-service.ts'
+import { adapters } from './guarantees.test-support.ts'
 
 const one = defineMachine({
   name: 'tally',
@@ -34,7 +35,7 @@ const two = defineMachine({
 
 const older = defineService({
   machine: one,
-  commands: { add: 'client', reset: 'client' },
+  commands: { add: { role: 'client', inputBytesMax: 5 }, reset: 'client' },
   queries: { sum: ({ sum }) => sum },
 })
 const newer = { machine: two, commands: { add: 'client', double: 'client' } } as const
@@ -61,6 +62,11 @@ test.before(async (context) => {
   }
 })
 test.after(({ group }) => group.close())
+
+test('an input has the limit of the running version', async ({ group }) => {
+  const call = { url: group.url(1), path: '/commands/add', token: 'secret', input: 1_000_000 }
+  for (const send of Object.values(adapters)) is(await send(call), 'body-too-large')
+})
 
 test('a version without `previous` is refused, instead of waiting for ever', async ({ group }) => {
   const machine = defineMachine({ ...one.definition, version: 2 })

@@ -55,11 +55,11 @@ class StreamCall extends ReadCall implements WatchCall {
 /** The stream ends when the group switches to another version, and its client then opens that version's watch. */
 export async function openWatch(
   checked: CheckedCall<WatchOperation>,
-  { streams, failures }: DispatcherOptions,
+  { streams, failures, scheduler }: DispatcherOptions,
 ): Promise<Readable> {
   const { instance, operation, name, request, input } = checked
   const { node } = instance
-  const call = new StreamCall(instance, request, name)
+  const call = new StreamCall(instance, request, name, scheduler)
   const close = (): void => {
     for (const end of call.ends.splice(0)) runGuarded(end, failures.log.error)
   }

@@ -1,8 +1,9 @@
 // Limits the bytes that a node keeps for its connections: requests that it has not read completely, and responses that
-// clients have not read. If there are too many, the client with the most bytes loses connections. A client that is
-// reading gets backpressure before that: see backpressure.ts.
+// clients have not read. If there are too many, the client with the most bytes loses connections. All users of a
+// service count as one. A client that is reading gets backpressure before that: see backpressure.ts.
 
 import { TransientMap } from '@quorate/client/base'
+import { isUserClient } from './fair-scheduler.ts'
 
 /** Bytes that a node keeps for all connections together. */
 export const backlogBytesMax = 32 * 1024 * 1024
@@ -24,6 +25,20 @@ interface Held {
   readonly response: Buffer | null
   /** Time of the holder's last progress, from `performance.now`. */
   readonly atMs: number
+}
+
+interface ClientShare {
+  bytes: number
+  readonly holders: [holder: Holder, bytes: number][]
+}
+
+/** Returns the client with the most bytes. This is the largest user if all users together have more than any other client. */
+function findLargest(clients: ReadonlyMap<string, ClientShare>): [string, ClientShare] {
+  const all = [...clients]
+  const users = all.filter(([name]) => isUserClient(name))
+  const userBytes = users.reduce((sum, [, { bytes }]) => sum + bytes, 0)
+  const candidates = all.every(([, { bytes }]) => bytes < userBytes) ? users : all
+  return candidates.reduce((a, b) => (b[1].bytes > a[1].bytes ? b : a))
 }
 
 export class Backlog {
@@ -89,7 +104,7 @@ export class Backlog {
 
   /** Frees an eighth of the limit immediately, because each call looks at all holders. */
   #makeRoom(): void {
-    const clients = new Map<string, { bytes: number; readonly holders: [Holder, number][] }>()
+    const clients = new Map<string, ClientShare>()
     for (const [holder, { bytes, response }] of this.#held) {
       const share =
         response === null ? 0 : this.#capped(response.length) / (this.#sharers.get(response) as number)
@@ -102,9 +117,10 @@ export class Backlog {
     for (const { holders } of clients.values())
       holders.sort(([, a], [, b]) => Number(a < smallBytes) - Number(b < smallBytes))
     while (this.#bytes > (this.#bytesMax * 7) / 8) {
-      const largest = [...clients.values()].reduce((a, b) => (b.bytes > a.bytes ? b : a))
+      const [name, largest] = findLargest(clients)
       const [holder, bytes] = largest.holders.shift() as [Holder, number]
-      largest.bytes = largest.holders.length === 0 ? -1 : largest.bytes - bytes
+      largest.bytes -= bytes
+      if (largest.holders.length === 0) clients.delete(name)
       this.delete(holder)
       holder.disconnect()
     }

@@ -19,11 +19,14 @@ type Queues = Readonly<Record<Stage, Task[]>>
 /** The client of all work for which no client is known. */
 export const nobody = ''
 
-/** Starts the names of clients that are users of a service. */
-const userPrefix = 'identity user:'
+/** Returns whether a client is a user of a service. */
+export const isUserClient = (client: string): boolean => client.startsWith('identity user:')
 
 /** The connection or the call for which a task runs. A client's name alone stands for one that never closes. */
 export type Requester = string | { readonly client: string; readonly isOpen: boolean }
+
+export const clientName = (requester: Requester): string =>
+  typeof requester === 'string' ? requester : requester.client
 
 /** Returns whether nobody waits for the work any more: the client has disconnected, or its credential was revoked. */
 export const hasLeft = (requester: Requester): boolean => typeof requester !== 'string' && !requester.isOpen
@@ -56,13 +59,13 @@ export class FairScheduler {
 
   /** Runs a task immediately if the node is not busy, and otherwise in the client's turn. It must not throw. */
   run(client: Requester, stage: Stage, task: Task): void {
-    if (this.isFree()) this.#runFor(client, task)
+    if (this.isFree()) this.runFor(client, task)
     else this.#enqueue(client, stage, task)
   }
 
   /** Like `run`, for a task that returns or throws something. */
   call<T>(client: Requester, stage: Stage, task: () => T): T | Promise<T> {
-    if (this.isFree()) return this.#runFor(client, task)
+    if (this.isFree()) return this.runFor(client, task)
     return new Promise((resolve) => this.#enqueue(client, stage, () => resolve((async () => task())())))
   }
 
@@ -97,7 +100,8 @@ export class FairScheduler {
     return this.hasTime() && !this.#hasWaiting
   }
 
-  #runFor<T>(client: Requester, task: () => T): T {
+  /** Runs a short task immediately. The work that it schedules belongs to this client. */
+  runFor<T>(client: Requester, task: () => T): T {
     const outer = this.#client
     this.#client = client
     try {
@@ -108,10 +112,10 @@ export class FairScheduler {
   }
 
   #enqueue(requester: Requester, stage: Stage, task: Task): void {
-    const client = typeof requester === 'string' ? requester : requester.client
-    const line = client.startsWith(userPrefix) ? this.#users : this.#others
+    const client = clientName(requester)
+    const line = isUserClient(client) ? this.#users : this.#others
     const queues = line.get(client) ?? { send: [], encode: [], resume: [], handle: [], begin: [] }
-    queues[stage].push(() => this.#runFor(requester, task))
+    queues[stage].push(() => this.runFor(requester, task))
     line.set(client, queues)
   }
 

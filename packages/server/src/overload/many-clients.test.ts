@@ -3,6 +3,7 @@
 import { test } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
 import { RequestError } from '../errors.ts'
+import { Backlog } from './backlog.ts'
 import { FairScheduler } from './fair-scheduler.ts'
 import { Quota } from './limits.ts'
 
@@ -42,5 +43,15 @@ for (const [many, one] of [
     await Promise.all([...[...'0123456789'].map((name) => many + name), one].map(useTurn))
     ok(order.indexOf(one) <= 2, `${order}`)
   })
+
+test('users who fill the backlog lose their own connections, although an operator has the longest request', () => {
+  const backlog = new Backlog(800_000)
+  const lost: string[] = []
+  const hold = (client: string, bytes: number): void =>
+    backlog.set({ client, disconnect: () => lost.push(client) }, bytes)
+  for (let count = 0; count < 39; count++) hold(`identity user:${count}`, 20_000)
+  hold('identity root', 100_000)
+  equal([lost.length, lost.includes('identity root')], [9, false])
+})
 
 test.run()

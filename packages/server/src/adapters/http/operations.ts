@@ -50,6 +50,8 @@ async function respond(dispatcher: Dispatcher, target: Target, reply: FastifyRep
   const { kind } = target.newest
   const call = readCall(new HttpPeer(reply), request)
   request.isDispatched = true
+  // A request can outlive its call, and only the inputs of open calls have a limit.
+  request.body = undefined
   const run = dispatcher.prepare(target, call.peer, () => call)
   // Queries that wait share their responses, so they need no backpressure.
   if (kind === 'queries' && !target.waits) {

@@ -6,12 +6,20 @@ import type { FastifyInstance, FastifyRequest, FastifySchemaCompiler } from 'fas
 import secureJson from 'secure-json-parse'
 import type { z } from 'zod'
 import { RequestError } from '../../errors.ts'
-import { hasTooManyValues, jsonValuesMax } from '../../overload/json-values.ts'
+import { type JsonSize, jsonValuesMax, measureJson } from '../../overload/json-values.ts'
 import { strict } from '../../service/schemas.ts'
+
+declare module 'fastify' {
+  interface FastifyRequest {
+    /** Size of the body; `null` unless it is JSON. */
+    jsonSize: JsonSize | null
+  }
+}
 
 /** Call this before adding routes. */
 export function readRequests(app: FastifyInstance): void {
   app.setValidatorCompiler(compileValidator)
+  app.decorateRequest('jsonSize', null)
   addJsonParser(app, plainJson)
   // Routes that declare no query parameters reject all. Public routes accept them, because monitors may add some.
   app.addHook('onRoute', ({ schema, config }) => {
@@ -81,9 +89,9 @@ export const describeIssues = (part: string, { issues }: z.ZodError): string =>
     .join(', ')
 
 /** Returns `undefined` for an empty body: many clients announce JSON, but send none. @throws {RequestError} */
-export function parseBody(codec: Codec, body: string): unknown {
+export function parseBody(codec: Codec, body: string, { values }: JsonSize): unknown {
   if (body === '') return undefined
-  if (hasTooManyValues(body)) {
+  if (values > jsonValuesMax) {
     const message = `The body must have at most ${jsonValuesMax} JSON values. Split it into several requests`
     throw new RequestError(413, 'body-too-large', message)
   }
@@ -95,10 +103,11 @@ export function parseBody(codec: Codec, body: string): unknown {
 }
 
 export function addJsonParser(app: FastifyInstance, codec: Codec): void {
-  app.addContentTypeParser<string>(codec.mediaType, { parseAs: 'string' }, (_, body, done) => {
+  app.addContentTypeParser<string>(codec.mediaType, { parseAs: 'string' }, (request, body, done) => {
     let parsed: unknown
     try {
-      parsed = parseBody(codec, body)
+      request.jsonSize = measureJson(body)
+      parsed = parseBody(codec, body, request.jsonSize)
     } catch (error) {
       return done(error as Error)
     }

@@ -46,12 +46,13 @@ export class HttpPeer implements Peer {
 }
 
 /** @throws {RequestError} `bad-request` */
-export function readCall(peer: Peer, { headers, query, body }: FastifyRequest): CallRequest {
+export function readCall(peer: Peer, { headers, query, body, jsonSize }: FastifyRequest): CallRequest {
   const { stale = false, holdMs = 0 } = query as { readonly stale?: boolean; readonly holdMs?: number }
   return {
     peer,
     codec: chooseCodec(headers['content-type']),
     body,
+    bodySize: jsonSize ?? { bytes: typeof body === 'string' ? Buffer.byteLength(body) : 0, values: 0 },
     isStale: stale === true,
     holdMs,
     idempotency: readIdempotency(headers),

@@ -18,6 +18,7 @@ import type { Target } from '../../dispatch/services.ts'
 import { RequestError } from '../../errors.ts'
 import type { Backlog, Holder } from '../../overload/backlog.ts'
 import type { Backpressure, Responder } from '../../overload/backpressure.ts'
+import type { JsonSize } from '../../overload/json-values.ts'
 import { cutPart, measureBytes } from '../../overload/parts.ts'
 import { strict } from '../../service/schemas.ts'
 import type { OwnNames } from '../http/foreign-page.ts'
@@ -62,6 +63,7 @@ export class WebSocketCall implements Peer, PartSource {
   readonly client: CallHolder
   readonly #connection: WebSocketConnection
   readonly #id: number
+  readonly #bodySize: JsonSize
   readonly #bytes: number
   readonly #startMs = performance.now()
   #listeners: (() => void)[] = []
@@ -77,12 +79,13 @@ export class WebSocketCall implements Peer, PartSource {
   #windowBytes = streamWindowBytes
 
   /** @param bytes its estimated memory */
-  constructor(connection: WebSocketConnection, id: number, bytes: number) {
+  constructor(connection: WebSocketConnection, id: number, bodySize: JsonSize, bytes: number) {
     this.client = new CallHolder(this, connection)
     this.#connection = connection
     this.#id = id
+    this.#bodySize = bodySize
     this.#bytes = bytes
-    this.#stopRunning = connection.countRunning(bytes)
+    this.#stopRunning = connection.countRunning(connection.client, bytes)
   }
 
   get address(): string {
@@ -159,8 +162,16 @@ export class WebSocketCall implements Peer, PartSource {
   #identify({ newest }: Target, { identity, credential, watch }: Admitted): void {
     this.identity = identity
     this.credential = credential ?? null
-    if (identity.isProven) this.client.client = `identity ${identity.name}`
+    if (identity.isProven) this.#countFor(`identity ${identity.name}`)
     if (watch !== undefined && !newest.survivesCredential) this.#listeners.push(watch(() => this.end()))
+  }
+
+  /** Until its authentication, a call counts for the connection's address, or for the identity of an earlier call. */
+  #countFor(client: string): void {
+    if (client === this.client.client) return
+    this.client.client = client
+    this.#leaveRunning()
+    this.#stopRunning = this.#connection.countRunning(client, this.#bytes)
   }
 
   async #dispatch(target: Target, admitted: Admitted | null, options: unknown, body: string): Promise<void> {
@@ -178,18 +189,26 @@ export class WebSocketCall implements Peer, PartSource {
     })
   }
 
-  #decode({ path, newest, waits, inputBytesMax }: Target, given: unknown, body: string): CallRequest {
+  #decode({ path, newest, waits }: Target, given: unknown, body: string): CallRequest {
     const { data: options, error } = callOptions.safeParse(given ?? {})
     if (error !== undefined) throw new RequestError(400, 'bad-request', describeIssues('options', error))
     const { typed, stale: isStale = false, holdMs = 0, position } = options
     const unknown = (isStale && newest.kind !== 'queries' && 'stale') || (holdMs > 0 && !waits && 'holdMs')
     if (unknown) throw new RequestError(400, 'bad-request', `${path} does not have the option ${unknown}`)
-    if (Buffer.byteLength(body) > inputBytesMax)
-      throw new RequestError(413, 'body-too-large', `The body must have at most ${inputBytesMax} bytes`)
+    const bodySize = this.#bodySize
     const codec = typed ? typedJson : plainJson
     const idempotency = toIdempotency(options)
     if (holdMs > 0) this.#startWaiting()
-    return { peer: this, codec, body: parseBody(codec, body), isStale, holdMs, idempotency, position }
+    return {
+      peer: this,
+      codec,
+      body: parseBody(codec, body, bodySize),
+      bodySize,
+      isStale,
+      holdMs,
+      idempotency,
+      position,
+    }
   }
 
   /** Calls that wait for news must not keep the connection from reading the call that brings them. */

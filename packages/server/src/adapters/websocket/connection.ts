@@ -14,6 +14,7 @@ import type { Admitted } from '../../access/admission.ts'
 import type { Target } from '../../dispatch/services.ts'
 import { RequestError } from '../../errors.ts'
 import type { Holder } from '../../overload/backlog.ts'
+import { measureJson } from '../../overload/json-values.ts'
 import type { PacedSocket } from '../../overload/paced-socket.ts'
 import { denialOfForeignPage } from '../http/foreign-page.ts'
 import { WebSocketCall, type WebSocketOptions } from './call.ts'
@@ -145,12 +146,11 @@ export class WebSocketConnection implements Holder {
   }
 
   /** Counts a call as running, until the returned function is called. */
-  countRunning(bytes: number): () => void {
-    const { client, budget } = this
-    budget.add(client, bytes)
+  countRunning(client: string, bytes: number): () => void {
+    const giveBack = this.budget.running.take(client, bytes)
     this.#running += 1
     return () => {
-      budget.add(client, -bytes)
+      giveBack()
       this.#running -= 1
       if (this.#inbox.length > 0) setImmediate(this.#update)
     }
@@ -179,7 +179,7 @@ export class WebSocketConnection implements Holder {
 
   /** Like a connection of HTTP, this one always has room for one call. */
   get #mayRead(): boolean {
-    const hasRoom = this.#running === 0 || this.budget.hasRoom(this.client)
+    const hasRoom = this.#running === 0 || this.budget.running.hasRoom(this.client)
     return hasRoom && this.outbox.length < unsentLengthMax && !this.#socket.destroyed
   }
 
@@ -230,7 +230,8 @@ export class WebSocketConnection implements Holder {
   #handle(message: string): boolean {
     const [[type, first, second, options], body] = readMessage(message)
     if (type === 'call' && isCount(first) && first > this.#lastId && typeof second === 'string') {
-      const call = new WebSocketCall(this, first, estimateCallBytes(message))
+      const bodySize = measureJson(body)
+      const call = new WebSocketCall(this, first, bodySize, estimateCallBytes(message, bodySize))
       this.#lastId = first
       this.#calls.set(first, call)
       void call.run(second, options, body)
