@@ -233,7 +233,10 @@ test('a node that the group needs is not restarted, and a node without a majorit
 })
 
 test('uninstall keeps the data, with which a later install continues', async () => {
-  for (const command of ['tickets', './tickets.mjs']) await host(2).run(`${command} uninstall`)
+  // Corosync has restarted on this host, and so has read the user from uidgid.d.
+  match(await host(2).run('tickets uninstall 2>&1'), 'run "corosync-cfgtool -R"')
+  await host(2).run('corosync-cfgtool -R')
+  is((await host(2).run('./tickets.mjs uninstall 2>&1')).includes('Corosync admits'), false)
   is(await host(2).run('find /etc /usr/local /run /var/lib -name "tickets*"'), '/var/lib/tickets\n')
   match(await host(2).run('./tickets.mjs replay /var/lib/tickets --json'), '"sold":1')
   await host(2).run('umask 077; ./tickets.mjs install')

@@ -8,7 +8,7 @@ export interface PlaygroundEntry {
   readonly isCommitted: boolean
   /** Name of the first command, such as `store/put`, or the kind of the entry. */
   readonly name: string
-  /** As in /log. */
+  /** As in the watch `admin/log`. */
   readonly input: unknown
   /** Number of commands. */
   readonly count: number

@@ -34,7 +34,8 @@ export const findAddress = (socket: Socket): string =>
 /** @param action what the client asks for, such as `read a backup` @throws {RequestError} `identity-needed` */
 export function checkProven({ isProven }: Identity, action: string): void {
   if (isProven) return
-  const advice = 'Run the command as root on a host of the group, or use the access token of an operator'
+  const advice =
+    'Run the command as root on a host of the group, or use the access token of an operator. With --dev, set QUORATE_TOKEN to the token in the address of the playground'
   throw new RequestError(
     403,
     'identity-needed',

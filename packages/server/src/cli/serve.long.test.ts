@@ -33,6 +33,9 @@ test('a wrong command line is reported before anything is opened', async () => {
     [['--tls-cert', '/nowhere', '--tls-key', '/nowhere'], 1, /^Cannot use certificate \/nowhere[^\n]*\n$/],
     // The name is invalid, so that the program fails even if a Corosync runs on this host.
     [['--group', 'x'.repeat(200)], 1, /^[^\n]+\n$/],
+    // The verbs would ignore these options, and act on another group.
+    [['--group', 'other', 'force', '--missing', '3'], 2, /^--group is an option for running a node/],
+    [['--port', '1', '--greeting', 'Hi', 'status'], 2, /^--greeting is an option for running a node/],
     [['--storage', ''], 2, /^--storage is empty/],
   ] as const
   const ended = await Promise.all(cases.map(([options]) => run(...options)))

@@ -79,6 +79,17 @@ export function addVerbs(cli: Command, service: Service, options: VerbOptions, i
   operatorCommands(cli, shell)
   installCommands(cli, shell, directPort)
   addConventions(cli, service.build)
+  cli.hook('preSubcommand', rejectNodeOptions)
+}
+
+/** A verb would ignore these options. So `--group other uninstall` would remove the default service. */
+function rejectNodeOptions(cli: AnyCommand, verb: AnyCommand): void {
+  const given = cli.options.find((option) => cli.getOptionValueSource(option.attributeName()) === 'cli')
+  if (given === undefined) return
+  const command = `${cli.name()} ${verb.name()}`
+  throw new UsageError(
+    `${given.long ?? given.short} is an option for running a node. Write the options of "${command}" after it: see "${command} --help".`,
+  )
 }
 
 function parseInput(text: string | undefined): unknown {

@@ -9,7 +9,7 @@ import { listRemoved, updateRemoved } from './removed.ts'
 
 export interface AutopilotOptions {
   readonly replica: Replica
-  /** Returns the nodes of /status. */
+  /** Returns the nodes of the status. */
   readonly nodes: () => readonly NodeReport[]
   /** Returns `null` while the group's settings are not known. Nothing changes then. */
   readonly settings: () => VoterSettings | null

@@ -81,7 +81,7 @@ async function send(
   signal.throwIfAborted()
   if (response instanceof NoResponse)
     throw new Error(
-      `No node responds at ${path}: ${response.message}. Run this as root on a host of the group`,
+      `No node responds at ${path}: ${response.message}. Run this as root on a host of the group. Nodes of --dev cannot be forced`,
     )
   const failure = failureOf(response)
   if (failure !== null) throw new CliError(1, explain(failure, path, shell))

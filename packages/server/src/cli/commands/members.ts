@@ -7,6 +7,7 @@ import { GroupClient, type VotersRequest } from './group-client.ts'
 import { findNode } from './node.ts'
 import { type Shell, withClient } from './shell.ts'
 import { showStatus, stateText } from './status.ts'
+import { formatVersion } from './upgrade.ts'
 
 const notes = `
 Up to five nodes of corosync.conf become voters automatically. The others are standbys, which have all data
@@ -148,7 +149,7 @@ function listText({ nodes, leader, voters, quorum }: Status): string {
     node.node === leader ? `${node.role}, leader` : node.role,
     stateText(node, { quorum }),
     node.reaches.join(' '),
-    node.version ?? '-',
+    formatVersion(node),
     node.url ?? '-',
   ])
   const { nodeids, next } = voters

@@ -11,7 +11,15 @@ import { GroupClient } from '../group-client.ts'
 import { noteInterruption, type Shell } from '../shell.ts'
 import { describeUpgrade, waitForSwitch } from '../upgrade.ts'
 import { type Files, formatFiles, type InstalledService, locateFiles } from './files.ts'
-import { addUser, checkCluster, checkOwnership, readFiles, removeService, writeFiles } from './host.ts'
+import {
+  addUser,
+  checkCluster,
+  checkOwnership,
+  isAdmittedByConfig,
+  readFiles,
+  removeService,
+  writeFiles,
+} from './host.ts'
 import { restartService, type Start } from './restart.ts'
 
 export function installCommands(cli: Command, shell: Shell, directPort: number): void {
@@ -49,6 +57,10 @@ no node that the group needs because other voters are away.`
     .action(async ({ json }) => {
       await checkOwnership(service)
       await removeService(service)
+      if (await isAdmittedByConfig(service))
+        shell.problem(
+          `Corosync admits the user ${service.name} until its next restart or reload. To reload it on all hosts, run "corosync-cfgtool -R"`,
+        )
       const text = `${service.name} is not installed any more. Its data stays in ${paths.data}.`
       await shell.out(json ? JSON.stringify({ data: paths.data }) : text)
     })

@@ -101,6 +101,13 @@ export async function addUser({ name }: InstalledService): Promise<void> {
 const setAccess = (uid: number, isAdmitted: boolean): Promise<string> =>
   execute('corosync-cmapctl', '-s', `uidgid.uid.${uid}`, 'u8', isAdmitted ? '1' : '0')
 
+/** Returns whether Corosync has read the user from uidgid.d. Only a reload of the whole cluster or a restart undoes this. */
+export async function isAdmittedByConfig({ name }: InstalledService): Promise<boolean> {
+  const user = await findUser(name)
+  if (user === null || !runsCorosync()) return false
+  return (await execute('corosync-cmapctl', 'uidgid.config.')).includes(`uidgid.config.uid.${user.uid} `)
+}
+
 /** Returns the installed files; `null` if one is missing. */
 export function readFiles(service: InstalledService): Files | null {
   const paths = [locateFiles(service).build, ...listGenerated(service)]

@@ -128,7 +128,7 @@ export function checkText({ replayed, from, to }: UpgradeCheck): string {
     from === to ? `needs no migration of version ${to}` : `migrates it from version ${from} to ${to}`
   const replay =
     replayed === 0
-      ? 'The data has no log, so no reducer has run'
+      ? 'The data has no log, so no reducer has run. To test the reducers, check a "backup --storage" of a stopped node'
       : `Entries that it has replayed: ${count(replayed)}`
   return `This build opens the data, and ${migration}.\n${replay}.`
 }
