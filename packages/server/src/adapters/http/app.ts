@@ -208,6 +208,12 @@ function rejectOtherMethods(app: FastifyInstance): () => void {
  */
 const lingerMs = 100
 
+/** Waits in steps, so that one long turn of the event loop cannot use up the time while requests wait to be read. */
+async function linger(): Promise<void> {
+  const steps = 10
+  for (let step = 0; step < steps; step++) await sleep(lingerMs / steps)
+}
+
 /**
  * When the application closes, completes its open requests for up to `deadlineMs`, and closes each connection once it
  * is idle. Node.js alone would wait for clients that keep their connection open, or that do not read.
@@ -239,7 +245,7 @@ function closeConnectionsAtEnd(
     rpc.end()
     // The timer runs even if the server has closed, because connections of the operator's socket can still be open.
     setTimeout(() => server.closeAllConnections(), node.limits.deadlineMs).unref()
-    await Promise.race([port.close(), sleep(lingerMs)])
+    await Promise.race([port.close(), linger()])
     // If this process was paused, requests have arrived meanwhile. Let Node.js read them.
     await turn()
     hasLingered = true
