@@ -158,7 +158,11 @@ export const commands = {
       ...credentials.shape,
       name: z.string().regex(nodeNamePattern),
       addresses: z
-        .array(z.union([z.ipv4(), z.ipv6().lowercase()]))
+        .array(
+          z
+            .union([z.ipv4(), z.ipv6()], 'It must be an IP address')
+            .refine((address) => address === address.toLowerCase(), 'It must be in lower case'),
+        )
         .min(1)
         .max(linksMax)
         .describe('One for each link'),

@@ -149,7 +149,7 @@ function listText({ nodes, leader, voters, quorum }: Status): string {
     node.node === leader ? `${node.role}, leader` : node.role,
     stateText(node, { quorum }),
     node.reaches.join(' '),
-    formatVersion(node),
+    node.version ?? formatVersion(node),
     node.url ?? '-',
   ])
   const { nodeids, next } = voters

@@ -58,10 +58,15 @@ export async function openMemoryStage<M extends Machine>(
   disks: Disks = createMemoryDisks(),
 ): Promise<Stage> {
   const hosts = new Map<number, { readonly map: MemoryMap; readonly probe: Probe }>()
+  // A node that has a map takes its limits only from there.
+  const limits = Object.entries(options.limits ?? {}).map(([name, value]) => [
+    `quorate.dev.http.${name}`,
+    value,
+  ])
   const group = await DevGroup.open(service, {
     ...options,
     async optionsOf(node, transport) {
-      const map = new MemoryMap()
+      const map = new MemoryMap(Object.fromEntries(limits))
       const probe = new Probe()
       hosts.set(node, { map, probe })
       return { map, ...probe.options(node, transport, await disks.open(node)) }
