@@ -40,6 +40,8 @@ On GitHub Actions, --all also fails if a test was skipped.`,
     if (files.some((path) => path.startsWith('test/'))) installCorosync(...(long ? forLongTests : []))
     if (long) installPromtool()
     if (long) process.env['QUORATE_TEST_ALL'] = '1' // Random tests play more runs.
+    // Several tests build the Debian package. With the default level, each takes minutes.
+    process.env['DPKG_DEB_COMPRESSOR_LEVEL'] = '0'
     const { failed, skipped } = await runTests(files, long ? { timeoutMs: 3_600_000 } : {})
     // A skip would go unnoticed in a green workflow.
     if (failed > 0 || (long && skipped > 0 && 'GITHUB_ACTIONS' in process.env)) process.exitCode = 1

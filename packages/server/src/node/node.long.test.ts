@@ -122,7 +122,7 @@ test('without a majority, commands and long polls fail, and stale reads are mark
   for (const refused of [sentAway, await add(url), await fetch(`${url}/value`)]) {
     const { code, message, outcome } = await errorOf(refused)
     equal([refused.status, code, outcome], [503, 'no-quorum', 'unapplied'])
-    match(message, 'stale=true')
+    match(message, 'Ask another node')
     equal([refused.headers.get('retry-after'), refused.headers.get('quorate-node')], ['1', '3'])
   }
   const [unready, unhealthy] = [await fetch(`${url}/readyz`), await fetch(`${url}/healthz`)]

@@ -112,7 +112,7 @@ test('run keeps waiting while no node answers', async (context) => {
   const problems = (): string[] => running.problems.filter((line) => !line.startsWith('quorate: Waiting for'))
   await until(() => problems().length > 0)
   match(problems()[0] ?? '', /^quorate: Lost the place in the queue for 'away'/)
-  const { state, submit } = context.nodes.node(2).replica.part('locks')
+  const { state, submit } = context.nodes.node(1).replica.part('locks')
   // With this limit, no new session can open until the old ones have expired. `run` must try until then.
   await submit.configure({ ...state.config, sessionsPerClientMax: 2 })
   relay.goOn()
@@ -284,7 +284,11 @@ test('elect ends if its lock expires while it prints that it was elected', async
 })
 
 test('a name that begins with - can be given after --', async (context) => {
-  is((await finish('lock', 'run', '--', '-x', '--', 'sh', '-c', 'exit 7')).code, 7)
+  equal(await finish('lock', 'run', '--', '-x', '--', 'sh', '-c', 'exit 7'), {
+    code: 7,
+    out: [],
+    problems: [],
+  })
   await using _ = await context.session.acquire('-x')
   match((await finish('lock', 'show', '--', '-x')).out[0] ?? '', /^-x: held by/)
   equal((await finish('lock', 'release', '--force', '--', '-x')).out, ['-x: taken from 1 holder'])

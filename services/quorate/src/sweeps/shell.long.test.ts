@@ -190,10 +190,11 @@ test('a number or duration counts exactly, or is refused', async () => {
     if (kind === 'text' || kind === 'other') continue
     for (const number of [...oddNumbers, ...largeNumbers, 99_999_999]) {
       const text = kind === 'duration' ? `${number}ms` : `${number}`
+      const subject = stage.newName() + (title.startsWith('kv follow') ? '/' : '')
       // This group refuses every fencing, because of its policy.
       const rejection =
         asksNodes(field) && title !== 'fenced --at <time>'
-          ? await denialOf(argsOf(field, text, stage.newName()), text)
+          ? await denialOf(argsOf(field, text, subject), subject)
           : parserRefusalOf(field, text)
       const value = kind === 'seconds' ? number * 1_000 : number
       // Except in a job, --timeout limits a wait, and 0 does not wait.

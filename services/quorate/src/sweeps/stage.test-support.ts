@@ -3,6 +3,7 @@
 import { subscribe } from 'node:diagnostics_channel'
 import { JobClient, LockClient, StoreClient } from '@quorate/client'
 import { hasNginx, Nginx } from '../../../../test/support/nginx.ts'
+import { observeInputs } from '../../../../test/support/observe-inputs.ts'
 import { type Nodes, openNodes, timeouts, token, until } from '../program.test-support.ts'
 
 /** Returns all strings and numbers in a value, including the keys of its objects. */
@@ -33,7 +34,7 @@ export class Stage {
   readonly url: string
   /** URLs of node 1, by the way to it. */
   readonly ways: ReadonlyMap<string, string>
-  /** Strings and numbers that the handlers of routes have received. Empty it before a request. */
+  /** Strings and numbers that operations and other routes have received. Empty it before a request. */
   readonly received: unknown[] = []
   readonly #nginx: Nginx | null
   #names = 0
@@ -43,6 +44,7 @@ export class Stage {
     this.url = nodes.url(1)
     this.#nginx = nginx
     this.ways = new Map([['directly', this.url], ...(nginx ? [['through nginx', nginx.url] as const] : [])])
+    observeInputs((input) => this.received.push(...leavesOf(input)))
     subscribe('tracing:fastify.request.handler:start', (message) => {
       const { params, query, body, headers } = (message as { request: Record<string, unknown> }).request
       const { 'if-match': tag = '' } = headers as Record<string, string>

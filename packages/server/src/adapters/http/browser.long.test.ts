@@ -23,13 +23,13 @@ const program = `
   const notes = connect(await urls(), { token: 'secret', responseTimeoutMs: 60_000 })
   await notes.submit.put({ key: 'a', value: { at: new Date(5), big: 2n ** 64n, bytes: Uint8Array.of(1), map: new Map([[1, 2]]) } })
   const watch = notes.watch.notes()
-  const { after } = (await watch.next()).value
+  const [{ after }] = (await watch.next()).value
   const types = Object.values(after).map((value) => value.constructor.name)
   const isRejected = await notes.submit.remove('none').catch((error) => notes.isRejection(error, 'not-found'))
   const counts = [await notes.submit.count(), await notes.submit.count()]
   await crash()
   await notes.submit.remove('a')
-  const { key, after: deleted } = (await watch.next()).value
+  const [{ key, after: deleted }] = (await watch.next()).value
   const size = await notes.query.size()
   await notes.close()
   await report({ isSecureContext, types, big: String(after.big), isRejected, counts, change: [key, String(deleted)], size })
@@ -66,12 +66,17 @@ browserTest('calls are typed and applied once, and a watch resumes at another no
   try {
     const page = await browser.newPage()
     await page.exposeFunction('urls', () => [1, 2, 3].map((nodeid) => group.url(nodeid)))
-    await page.exposeFunction('crash', () => group.crash(1))
-    let lost = 0
-    await page.route('**/commands/count', async (route) => {
-      if (lost++ > 0) return route.continue()
-      await route.fetch()
-      await route.abort('connectionreset')
+    // After the lost response, the client uses node 2.
+    await page.exposeFunction('crash', () => group.crash(2))
+    // The first response to `count` is lost with its connection.
+    let sent = 0
+    await page.routeWebSocket('**/websocket', (client) => {
+      const node = client.connectToServer()
+      client.onMessage((frame) => {
+        if (frame.includes('/commands/count') && sent++ === 0)
+          node.onMessage((reply) => (reply.includes('"response"') ? client.close() : client.send(reply)))
+        node.send(frame)
+      })
     })
     const reported = new Promise((resolve, reject) => {
       page.on('pageerror', reject)
@@ -89,7 +94,7 @@ browserTest('calls are typed and applied once, and a watch resumes at another no
       change: ['a', 'undefined'],
       size: 0,
     })
-    equal(lost, 3)
+    equal(sent, 3)
   } finally {
     await browser.close()
     await group.close()
