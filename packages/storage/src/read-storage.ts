@@ -42,7 +42,7 @@ export interface StorageReader extends AsyncDisposable {
 }
 
 function checkThere(path: string): void {
-  const todo = 'give the data directory of a node'
+  const todo = 'give the directory in which a node keeps its data'
   try {
     const found = statSync(path, { throwIfNoEntry: false })
     if (found === undefined) throw unreadable(path, 'does not exist', todo)

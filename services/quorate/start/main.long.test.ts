@@ -34,7 +34,7 @@ test('the error for a port that is in use says what to do', async () => {
   const { stderr, code } = await run('--port', `${port}`)
   other.close()
   is(code, 1)
-  match(stderr, `Port ${port} is already in use. Choose another one with --port`)
+  match(stderr, `Port ${port} is already in use. Choose another one with --port`, stderr)
 })
 
 test.run()
