@@ -135,6 +135,14 @@ for (const hasCgroups of [true, false]) {
     for (const [, output] of await Promise.all(runs)) is(output, 'done\n')
   })
 
+  each(`${where}, a run lasts while its last process calls execve(2)`, async () => {
+    await using opened = await open({ hasCgroups })
+    const again = '[ $1 = 200 ] && echo done || exec sh -c "$0" "$0" $(($1 + 1))'
+    const command = `setsid sh -c '${again}' '${again}' 0 & sleep 0.02`
+    const runs = Array.from({ length: 12 }, () => run(opened.launcher, command))
+    for (const [, output] of await Promise.all(runs)) is(output, 'done\n')
+  })
+
   each(`${where}, a lost lease ends all processes of its run, and no others`, async () => {
     await using opened = await open({ hasCgroups })
     const bystander = launch(opened.launcher, 'echo $$; sleep 1000')

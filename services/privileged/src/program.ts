@@ -21,7 +21,7 @@
 // namespace:
 //   unshare --pid --fork --mount-proc --kill-child npm test -- services/privileged
 
-import type { SystemCalls } from '@quorate/lease/process/perl'
+import { readVariable, type SystemCalls } from '@quorate/lease/process/perl'
 
 /** Returns the text of the launcher, for a CPU with these system calls. */
 export const launcherProgram = ({ clockGettime, pipe2, prctl }: SystemCalls): string => String.raw`
@@ -119,16 +119,21 @@ sub list_descendants {
   for (my $i = 0; $i < @found; $i++) { push @found, @{delete $children{$found[$i]{pid}} // []} }
   return @found[1 .. $#found];
 }
+${readVariable}
 
 # Sets the field "members" of each run. Without a cgroup, these are the processes with its session or with its mark.
+# Returns false if a process in no run's session hides its mark at present. It may belong to any run.
 sub find_members {
   my @all = (grep { !$_->{cgroup} } @_) ? list_descendants() : ();
-  ($_->{mark}) = read_file("/proc/$_->{pid}/environ") =~ /(?:^|\0)QUORATE_RUN_MARK=([^\0]*)/ for @all;
+  $_->{mark} = read_variable($_->{pid}, 'QUORATE_RUN_MARK') for @all;
   for my $run (@_) {
     $run->{members} = $run->{cgroup}
       ? [grep { $_ } split ' ', read_file("$run->{cgroup}/cgroup.procs")]
       : [map { $_->{pid} } grep { $_->{session} == $run->{pid} || $_->{mark} eq $run->{mark} } @all];
   }
+  my @hidden = grep { !defined $_->{mark} } @all or return 1;
+  my %sessions = map { $_->{pid} => 1 } values %runs;
+  return !grep { !$sessions{$_->{session}} } @hidden;
 }
 
 # Only this function may call kill. It rejects 0, 1 and -1: our own group, init, and every process of the host.
@@ -236,9 +241,9 @@ sub collect_children {
 sub report_ended_runs {
   my ($may_search) = @_;
   my @ending = grep { defined $_->{status} && ($_->{cgroup} || $may_search) } values %runs;
-  find_members(@ending);
+  my $is_complete = find_members(@ending);
   for my $run (grep { !@{$_->{members}} } @ending) {
-    next if $run->{cgroup} && read_file("$run->{cgroup}/cgroup.events") =~ /^populated 1/m;
+    next if $run->{cgroup} ? read_file("$run->{cgroup}/cgroup.events") =~ /^populated 1/m : !$is_complete;
     # A pipe holds at most 1 MB. The limit is needed because a process outside of the run may still write to it.
     forward_output($run) or last for 1 .. 16;
     release(delete $runs{$run->{id}});

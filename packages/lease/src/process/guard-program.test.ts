@@ -1,10 +1,12 @@
 import { spawn, spawnSync } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
+import { constants } from 'node:os'
 import { test } from 'uvu'
 import { equal } from 'uvu/assert'
 import { guardProgram } from './guard-program.ts'
 import { type SystemCalls, systemCalls } from './perl.ts'
+import { until } from './processes.test-support.ts'
 
 test('a guard that starts only after its parent has died still finds the child by its mark', async () => {
   const { pid: deadParent } = spawnSync('true')
@@ -17,5 +19,45 @@ test('a guard that starts only after its parent has died still finds the child b
   child.stdin.destroy()
   equal(await exit, [null, 'SIGKILL'])
 })
+
+/** Starts a script with a new mark. It prints a line when it is ready. All its processes share its stdout. */
+async function startMarked(script: string) {
+  const mark = randomUUID()
+  // The mark comes last in an environment that is longer than Perl's buffer.
+  const env = { PATH: process.env['PATH'], FILLER: 'x'.repeat(20_000), QUORATE_LEASE: mark }
+  const child = spawn('sh', ['-c', script], { env, detached: true })
+  await once(child.stdout, 'data')
+  return { mark, child }
+}
+
+// The target is another process, so the guard has only the mark.
+const lines = {
+  SIGTERM: (mark: string) => `${constants.signals.SIGTERM} ${process.pid} ${mark}\n`,
+  SIGKILL: (mark: string) => `${constants.signals.SIGKILL} ${process.pid} ${mark}\n`,
+  'the end of a lease': (mark: string) => `+ 0 ${mark} 0\n`,
+}
+const scripts = {
+  'call execve(2)': `echo; again='exec sh -c "$0" "$0"'; exec sh -c "$again" "$again"`,
+  'call fork(2)': 'echo; for i in $(seq 100); do sleep 1000 & sleep 0.002; done; wait',
+}
+
+for (const [cause, activity] of [
+  ['SIGTERM', 'call execve(2)'],
+  ['SIGKILL', 'call execve(2)'],
+  ['SIGKILL', 'call fork(2)'],
+  ['the end of a lease', 'call execve(2)'],
+  ['the end of a lease', 'call fork(2)'],
+] as const)
+  test(`${cause} reaches processes that ${activity} during the search`, async () => {
+    const started = await Promise.all(Array.from({ length: 12 }, () => startMarked(scripts[activity])))
+    const input = started.map(({ mark }) => lines[cause](mark)).join('')
+    const listRunning = () => started.filter(({ child }) => !child.stdout.closed)
+    spawnSync('perl', ['-e', guardProgram(process.pid, systemCalls as SystemCalls)], { input })
+    try {
+      await until(() => listRunning().length === 0)
+    } finally {
+      for (const { child } of listRunning()) process.kill(-(child.pid as number), 'SIGKILL')
+    }
+  })
 
 test.run()

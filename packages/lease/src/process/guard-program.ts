@@ -22,12 +22,14 @@
 // namespace:
 //   unshare --pid --fork --mount-proc --kill-child npm test -- packages/lease/src/process
 
-import type { SystemCalls } from './perl.ts'
+import { readVariable, type SystemCalls } from './perl.ts'
 
 export const guardProgram = (parent: number, { clockGettime }: SystemCalls): string => String.raw`
 $0 = 'quorate-guard of process ${parent}';
 $SIG{$_} = 'IGNORE' for keys %SIG;
 my ($input, %leases) = '';
+my $KILL = 9;
+my $PAUSE = 0.01; # Seconds between two searches.
 
 # Returns the time of CLOCK_MONOTONIC in ns, as process.hrtime.bigint() returns it.
 sub now {
@@ -63,42 +65,71 @@ sub describe {
 
 # On a busy host, the parent can have started a child and died by now. Then no process is too old to be searched.
 my $parent_started = (describe(${parent}))[1] // 0;
+${readVariable}
 
-# Takes pairs of target and mark. Returns the processes that have one of these marks, or are in the session that a target
-# leads, as pairs of process id and mark. One search serves all marks: hundreds of leases can be lost at the same time,
-# and a search for each would take too long.
-sub marked {
-  my %marks = map { $_->[1] => 1 } grep { length $_->[1] >= 36 } @_;
-  my %sessions = map { -$_->[0] => $_->[1] } grep { $_->[0] < -1 } @_;
-  my @found;
-  return @found if !%marks;
-  opendir(my $processes, '/proc') or return @found;
-  for my $pid (grep { /^\d+$/ } readdir $processes) {
-    my ($session, $started) = describe($pid);
+# Searches that have met processes during execve(2), which hides the mark. Waiting for these would delay other leases.
+my @unfinished;
+
+# Continues a search. Returns the processes that it has found.
+sub visit {
+  my ($search) = @_;
+  my ($signals, @found) = $search->{signals};
+  for my $pid (splice @{$search->{pids}}) {
+    my ($session, $started) = describe($pid) or next;
     # A descendant of the parent is not older than the parent.
     next if $started < $parent_started;
-    my $environment = "\0" . content("/proc/$pid/environ");
-    my $mark = $environment =~ /\0QUORATE_LEASE=([^\0]*)\0/ && $marks{$1} ? $1 : $sessions{$session};
-    push @found, [$pid, $mark] if $mark;
+    my $mark = read_variable($pid, 'QUORATE_LEASE');
+    $mark = $search->{sessions}{$session} // $mark if !$signals->{$mark};
+    push @{$search->{pids}}, $pid if !defined $mark;
+    next if !$signals->{$mark};
+    push @found, $pid;
+    for (@{$signals->{$mark}}) {
+      my ($target, undef, $signal) = @$_;
+      signal($signal, $pid) if $signal == $KILL || ($target < 0 ? getpgrp($pid) != -$target : $pid != $target);
+    }
   }
+  push @unfinished, $search if @{$search->{pids}} && now() < $search->{end};
   return @found;
 }
 
-sub end {
-  my @ending = @_;
-  signal('KILL', grep { $_ } map { $_->[0] } @ending);
-  # One search is not enough: processes may start others meanwhile, and a new child may not have its mark yet.
+# Takes triples of target, mark and signal. Signals the processes that have one of these marks, or are in the session
+# that a target leads, and returns their ids. One search serves all marks: hundreds of leases can be lost at the same
+# time, and a search for each would take too long.
+sub signal_marked {
+  my %signals;
+  push @{$signals{$_->[1]}}, $_ for grep { length $_->[1] >= 36 } @_;
+  %signals && opendir(my $processes, '/proc') or return;
+  my %sessions = map { -$_->[0] => $_->[1] } grep { $_->[0] < -1 } @_;
+  my @pids = grep { /^\d+$/ } readdir $processes;
+  return visit({ signals => \%signals, sessions => \%sessions, pids => \@pids, end => now() + 60e9 });
+}
+
+# One search is not enough: processes may start others meanwhile, and a new child may not have its mark yet.
+sub kill_marked {
+  my @ending = map { [@$_[0, 1], $KILL] } @_;
+  my %killed;
   for (1 .. 10) {
-    my @left = map { $_->[0] } marked(@ending);
-    last if !@left && !grep { !$_->[0] } @ending;
-    signal('KILL', @left);
-    select(undef, undef, undef, 0.01);
+    my @new = grep { !$killed{$_}++ } signal_marked(@ending);
+    last if !@new && !grep { !$_->[0] } @ending;
+    select(undef, undef, undef, $PAUSE);
   }
 }
 
-# Executes the lines of an input. One search serves all signals.
+sub finish_searches {
+  for my $search (splice @unfinished) {
+    # A process that is found late may have started others.
+    kill_marked(grep { $_->[2] == $KILL } map { @$_ } values %{$search->{signals}}) if visit($search);
+  }
+}
+
+sub end {
+  signal($KILL, grep { $_ } map { $_->[0] } @_);
+  kill_marked(@_);
+}
+
+# Executes the lines of an input.
 sub obey {
-  my %signals;
+  my @signals;
   for (@_) {
     my ($command, @words) = split ' ';
     if ($command eq '-') {
@@ -109,23 +140,19 @@ sub obey {
         $leases{$mark} = [$target, $mark, $end];
       }
     } else {
-      my ($target, $mark) = @words;
-      push @{$signals{$mark}}, [$command, $target];
+      push @signals, [@words, $command];
     }
   }
-  for (marked(map { [$signals{$_}[0][1], $_] } keys %signals)) {
-    my ($pid, $mark) = @$_;
-    for (@{$signals{$mark}}) {
-      my ($signal, $target) = @$_;
-      signal($signal, $pid) if $target < 0 ? getpgrp($pid) != -$target : $pid != $target;
-    }
-  }
+  signal_marked(grep { $_->[2] != $KILL } @signals);
+  kill_marked(grep { $_->[2] == $KILL } @signals);
 }
 
 while (1) {
+  finish_searches();
   my ($next) = sort { $a <=> $b } map { $_->[2] } values %leases;
   my $wait = defined $next ? ($next - now()) / 1e9 : undef;
   $wait = 0 if defined $wait && $wait < 0;
+  $wait = $PAUSE if @unfinished && ($wait // 1) > $PAUSE;
   my $readable = "\1"; # Bit 0 is stdin.
   my $count = select($readable, undef, undef, $wait);
   # Read the input before ending expired leases: it may extend them if the guard was paused for a while.
@@ -145,4 +172,8 @@ while (1) {
 
 # The parent has ended.
 end(values %leases);
+while (@unfinished) {
+  select(undef, undef, undef, $PAUSE);
+  finish_searches();
+}
 `

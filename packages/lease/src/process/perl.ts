@@ -25,6 +25,23 @@ const numbers: Readonly<Partial<Record<NodeJS.Architecture, SystemCalls>>> = {
 export const systemCalls: SystemCalls | undefined =
   process.platform === 'linux' ? numbers[process.arch] : undefined
 
+/**
+ * Defines the Perl function `read_variable(PID, NAME)`. It returns the value of an environment variable of a process,
+ * or '' if there is none or it may not be read. It returns `undef` during execve(2), when Linux shows no environment.
+ */
+export const readVariable: string = String.raw`
+sub read_variable {
+  my ($pid, $name) = @_;
+  open(my $file, '<', "/proc/$pid/environ") or return '';
+  # A second read would get nothing after an execve. Linux limits an environment to 6 MiB.
+  my $count = sysread($file, our $environment, 6 << 20) // return '';
+  return "\0$environment" =~ /\0$name=([^\0]*)/ ? $1 : '' if $count > 0;
+  open($file, '<', "/proc/$pid/stat") and sysread($file, my $stat, 4096) or return '';
+  # These are the fields 23, 26, 50 and 51 of proc(5). execve sets startcode last.
+  my ($vsize, $startcode, $env_start, $env_end) = (split ' ', $stat =~ s/.*\)//sr)[20, 23, 47, 48];
+  return $vsize && (!$startcode || $env_start != $env_end) ? undef : '';
+}`
+
 /** Starts a program that does not keep this process alive. Throws some errors of fork(2), and emits the others. */
 export function startPerl(program: string): ChildProcess {
   const started = spawn('perl', ['-e', program], {

@@ -15,6 +15,11 @@ export function read(path: string): string {
 /** Returns whether a process has ended, even if its parent has not collected its exit code. */
 export const hasEnded = (pid: number): boolean => /^$|\) Z /.test(read(`/proc/${pid}/stat`))
 
+/** @throws {Error} the condition is still false after a minute */
 export async function until(holds: () => boolean): Promise<void> {
-  while (!holds()) await sleep(10)
+  const endMs = performance.now() + 60_000
+  while (!holds()) {
+    if (performance.now() > endMs) throw new Error(`Still false: ${holds}`)
+    await sleep(10)
+  }
 }
