@@ -27,18 +27,23 @@ interface Held {
   readonly atMs: number
 }
 
-interface ClientShare {
-  bytes: number
-  readonly holders: [holder: Holder, bytes: number][]
+/** The bytes of a holder, including its part of a shared response. */
+interface Share {
+  readonly holder: Holder
+  readonly bytes: number
 }
 
-/** Returns the client with the most bytes. This is the largest user if all users together have more than any other client. */
-function findLargest(clients: ReadonlyMap<string, ClientShare>): [string, ClientShare] {
-  const all = [...clients]
-  const users = all.filter(([name]) => isUserClient(name))
-  const userBytes = users.reduce((sum, [, { bytes }]) => sum + bytes, 0)
-  const candidates = all.every(([, { bytes }]) => bytes < userBytes) ? users : all
-  return candidates.reduce((a, b) => (b[1].bytes > a[1].bytes ? b : a))
+/** Merges queues, so that each share comes from the queue that has the most bytes left. */
+function mergeLargestFirst(queues: readonly (readonly Share[])[]): Share[] {
+  const ranked: { share: Share; leftBytes: number }[] = []
+  for (const queue of queues) {
+    let leftBytes = queue.reduce((sum, { bytes }) => sum + bytes, 0)
+    for (const share of queue) {
+      ranked.push({ share, leftBytes })
+      leftBytes -= share.bytes
+    }
+  }
+  return ranked.sort((a, b) => b.leftBytes - a.leftBytes).map(({ share }) => share)
 }
 
 export class Backlog {
@@ -104,23 +109,22 @@ export class Backlog {
 
   /** Frees an eighth of the limit immediately, because each call looks at all holders. */
   #makeRoom(): void {
-    const clients = new Map<string, ClientShare>()
+    const users = new Map<string, Share[]>()
+    const others = new Map<string, Share[]>()
     for (const [holder, { bytes, response }] of this.#held) {
-      const share =
+      const sharedBytes =
         response === null ? 0 : this.#capped(response.length) / (this.#sharers.get(response) as number)
-      const client = clients.get(holder.client) ?? { bytes: 0, holders: [] }
-      client.bytes += bytes + share
-      client.holders.push([holder, bytes + share])
-      clients.set(holder.client, client)
+      const clients = isUserClient(holder.client) ? users : others
+      const queue = clients.get(holder.client) ?? []
+      queue.push({ holder, bytes: bytes + sharedBytes })
+      clients.set(holder.client, queue)
     }
     // Small holders free almost nothing. One may also be another client at this address that is not authenticated yet.
-    for (const { holders } of clients.values())
-      holders.sort(([, a], [, b]) => Number(a < smallBytes) - Number(b < smallBytes))
-    while (this.#bytes > (this.#bytesMax * 7) / 8) {
-      const [name, largest] = findLargest(clients)
-      const [holder, bytes] = largest.holders.shift() as [Holder, number]
-      largest.bytes -= bytes
-      if (largest.holders.length === 0) clients.delete(name)
+    for (const queue of [...users.values(), ...others.values()])
+      queue.sort((a, b) => Number(a.bytes < smallBytes) - Number(b.bytes < smallBytes))
+    const allUsers = mergeLargestFirst([...users.values()])
+    for (const { holder } of mergeLargestFirst([allUsers, ...others.values()])) {
+      if (this.#bytes <= (this.#bytesMax * 7) / 8) return
       this.delete(holder)
       holder.disconnect()
     }
