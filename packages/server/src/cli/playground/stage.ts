@@ -58,11 +58,9 @@ export async function openMemoryStage<M extends Machine>(
   disks: Disks = createMemoryDisks(),
 ): Promise<Stage> {
   const hosts = new Map<number, { readonly map: MemoryMap; readonly probe: Probe }>()
+  const { prefix = `quorate.${options.group ?? 'dev'}.` } = options
   // A node that has a map takes its limits only from there.
-  const limits = Object.entries(options.limits ?? {}).map(([name, value]) => [
-    `quorate.dev.http.${name}`,
-    value,
-  ])
+  const limits = Object.entries(options.limits ?? {}).map(([name, value]) => [`${prefix}http.${name}`, value])
   const group = await DevGroup.open(service, {
     ...options,
     async optionsOf(node, transport) {
