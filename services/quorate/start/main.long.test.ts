@@ -1,10 +1,10 @@
 // More ways to use `npm start`: JSON output, Ctrl-C, and a port that is taken.
 
 import { once } from 'node:events'
-import { type AddressInfo, createServer } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
+import { occupyPort } from '../../../test/support/occupy-port.ts'
 import { run, start } from './main-process.test-support.ts'
 import { tour } from './tour.ts'
 
@@ -28,9 +28,7 @@ test('Ctrl-C during the tour ends it with a message', async () => {
 })
 
 test('the error for a port that is in use says what to do', async () => {
-  const other = createServer().listen(0, '127.0.0.1')
-  await once(other, 'listening')
-  const { port } = other.address() as AddressInfo
+  const { port, other } = await occupyPort()
   const { stderr, code } = await run('--port', `${port}`)
   other.close()
   is(code, 1)

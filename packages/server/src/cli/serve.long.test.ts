@@ -3,14 +3,13 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
-import { createServer } from 'node:net'
 import { createInterface } from 'node:readline'
 import { text } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
 import { QuorateError, type Replica } from '@quorate/core'
 import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
-import { listen } from '../adapters/http/listen.ts'
+import { occupyPort } from '../../../../test/support/occupy-port.ts'
 import { untilEnd } from './serve.ts'
 
 const program = fileURLToPath(new URL('./serve.test-support.ts', import.meta.url))
@@ -108,8 +107,7 @@ test('a signal that arrives while the program is still starting ends it', async 
 })
 
 test('the error for a port that is in use says what to do', async () => {
-  const other = createServer()
-  const port = await listen(other, 0)
+  const { port, other } = await occupyPort()
   equal(await run('--dev', '--port', `${port}`), [
     1,
     `Port ${port} is already in use. Choose another one with --port\n`,
