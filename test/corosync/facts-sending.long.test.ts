@@ -80,7 +80,7 @@ test('a join is retried while the daemon still handles an earlier leave of the s
 
 test('calls on a handle are refused while its join is in flight: a handle allows one thread at a time', async () => {
   await one.call('open', 'threads')
-  const error = await failureOf(one.call('joinAndLook', 'threads', 'threads'))
+  const error = await failureOf(one.call('callDuringJoin', 'threads', 'threads', 'members'))
   is(error.code, 'CS_ERR_TRY_AGAIN')
   match(error.message, 'Another thread')
   await waitForLines(one, 'threads', ['totem 1 2'])
@@ -99,9 +99,8 @@ test('a multicast without a membership is refused, although corosync would drop 
   const before = await failureOf(one.call('mcast', 'outside', 'lost'))
   is(before.code, 'CS_ERR_NOT_EXIST')
   match(before.message, 'Join a group first')
-  const joining = one.call('join', 'outside', 'outside')
-  match((await failureOf(one.call('mcast', 'outside', 'lost'))).message, 'Join a group first')
-  await joining
+  const during = await failureOf(one.call('callDuringJoin', 'outside', 'outside', 'mcast'))
+  match(during.message, 'Join a group first')
   const after = await failureOf(one.call('mcast', 'burnt', 'lost'))
   is(after.code, 'CS_ERR_NOT_EXIST')
   match(after.message, 'has left its group')

@@ -76,11 +76,11 @@ const cpgOperations = {
   },
   join: (name: string, group: string) => handle(name).join(group),
   leave: (name: string) => handle(name).leave(),
-  /** Reads the members while a join is in flight. */
-  async joinAndLook(name: string, group: string) {
+  /** Makes a call while a join is in flight. A second request of the test could arrive after the join. */
+  async callDuringJoin(name: string, group: string, call: 'members' | 'mcast') {
     const joining = handle(name).join(group)
     try {
-      return handle(name).members(group)
+      return call === 'members' ? handle(name).members(group) : handle(name).mcast(Buffer.from('lost'))
     } finally {
       await joining
     }
