@@ -57,7 +57,9 @@ async function startAttacker(script: string): Promise<AsyncDisposable & { readon
   return {
     pid: await readPid(a, 'attacker'),
     async [Symbol.asyncDispose]() {
-      await a.run('systemctl stop attacker; systemctl reset-failed; systemctl start corosync quorate')
+      await a.run('systemctl stop attacker; systemctl reset-failed; systemctl start corosync')
+      // A blocking start would join an attempt that has begun without Corosync. That one fails, and systemd repeats it.
+      await a.run('systemctl start --no-block quorate')
       await until(a, 'test "$(quorate kv get secret)" = hunter2')
     },
   }
