@@ -73,7 +73,9 @@ export class Timeline {
   append(request: Request): boolean {
     const events = this.#listEvents(request, this.revision)
     if (events.length === 0) return false
-    const kept = this.#read('', this.revision).filter(({ key }) => events.every((event) => event.key !== key))
+    const kept = this.#readPrefix('', this.revision).filter(({ key }) =>
+      events.every((event) => event.key !== key),
+    )
     const keys = [...kept, ...events.flatMap(({ after }) => after ?? [])]
     this.#keys.push(keys.sort((a, b) => (a.key < b.key ? -1 : 1)))
     this.events.push(...events)
@@ -83,14 +85,22 @@ export class Timeline {
   /** Returns the answer to a request that finds the store at this revision. */
   respond(request: Request, revision: number): StoreResponse {
     if (request.type === 'range')
-      return { revision, hasChanged: false, keys: this.#read(request.prefix, request.revision ?? revision) }
+      return {
+        revision,
+        hasChanged: false,
+        keys: this.#readPrefix(request.prefix, request.revision ?? revision),
+      }
     const events = this.#listEvents(request, revision)
-    if (events.length === 0) return { revision, hasChanged: false, keys: this.#read(request.key, revision) }
+    if (events.length === 0)
+      return { revision, hasChanged: false, keys: this.#readKey(request.key, revision) }
     return { revision: revision + 1, hasChanged: true, keys: events.flatMap(({ before }) => before ?? []) }
   }
 
-  /** No key is the prefix of another one. */
-  #read(prefix: string, revision: number): KeyValue[] {
+  #readKey(wanted: string, revision: number): KeyValue[] {
+    return this.#readPrefix(wanted, revision).filter(({ key }) => key === wanted)
+  }
+
+  #readPrefix(prefix: string, revision: number): KeyValue[] {
     return (this.#keys[revision - this.#first] ?? []).filter(({ key }) => key.startsWith(prefix))
   }
 
@@ -98,7 +108,7 @@ export class Timeline {
     if (request.type === 'range') return []
     const revision = present + 1
     const put = (key: string): Event => {
-      const [before = null] = this.#read(key, present)
+      const [before = null] = this.#readKey(key, present)
       const [createRevision, version] = [before?.createRevision ?? revision, (before?.version ?? 0) + 1]
       return {
         revision,
@@ -108,10 +118,10 @@ export class Timeline {
       }
     }
     if (request.type === 'put') return [put(request.key)]
-    const remove = (prefix: string): Event[] =>
-      this.#read(prefix, present).map((before) => ({ revision, key: before.key, after: null, before }))
-    if (request.type === 'expire') return remove(request.key)
-    if ((this.#read(request.key, present)[0]?.modRevision ?? 0) !== request.modRevision) return []
-    return [...remove(request.deletedPrefix), ...request.puts.map(put)]
+    const remove = (keys: readonly KeyValue[]): Event[] =>
+      keys.map((before) => ({ revision, key: before.key, after: null, before }))
+    if (request.type === 'expire') return remove(this.#readKey(request.key, present))
+    if ((this.#readKey(request.key, present)[0]?.modRevision ?? 0) !== request.modRevision) return []
+    return [...remove(this.#readPrefix(request.deletedPrefix, present)), ...request.puts.map(put)]
   }
 }
