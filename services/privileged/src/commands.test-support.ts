@@ -1,7 +1,6 @@
-// Launches shell commands for tests, and looks at their processes.
+// Launches shell commands for tests.
 
-import { readFileSync } from 'node:fs'
-import { setTimeout as sleep } from 'node:timers/promises'
+import { until } from '../../../test/support/process-state.ts'
 import type { Exit, Launcher, LaunchOptions } from './index.ts'
 
 export interface Launched {
@@ -38,17 +37,4 @@ export function launch(launcher: Launcher, command: string, options: Partial<Lau
 export async function run(...args: Parameters<typeof launch>): Promise<[Exit, string]> {
   const { ended, output } = launch(...args)
   return [await ended, output()]
-}
-
-/** Returns whether a process has ended, even if its parent has not collected its exit code. */
-export function hasEnded(pid: number): boolean {
-  try {
-    return readFileSync(`/proc/${pid}/stat`, 'latin1').includes(') Z ')
-  } catch {
-    return true
-  }
-}
-
-export async function until(holds: () => boolean): Promise<void> {
-  while (!holds()) await sleep(10)
 }

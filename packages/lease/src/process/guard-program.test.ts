@@ -4,9 +4,9 @@ import { once } from 'node:events'
 import { constants } from 'node:os'
 import { test } from 'uvu'
 import { equal } from 'uvu/assert'
+import { until } from '../../../../test/support/process-state.ts'
 import { guardProgram } from './guard-program.ts'
 import { type SystemCalls, systemCalls } from './perl.ts'
-import { until } from './processes.test-support.ts'
 
 test('a guard that starts only after its parent has died still finds the child by its mark', async () => {
   const { pid: deadParent } = spawnSync('true')

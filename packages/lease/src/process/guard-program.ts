@@ -10,7 +10,7 @@
 //   N TARGET MARK                          sends signal N to all processes with this MARK, except for TARGET
 //
 // TARGET is a child's process id, or the negative number of its process group, as for kill(2). It is 0 while the child
-// is being started. TARGET gets signal N directly from the parent.
+// is being started. TARGET gets signal N directly from the parent. The guard may repeat only a SIGKILL for it.
 //
 // MARK is the value of QUORATE_LEASE in the environment of the child, and of everything that the child starts.
 //

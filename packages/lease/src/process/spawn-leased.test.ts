@@ -8,10 +8,10 @@ import type { Readable, Writable } from 'node:stream'
 import { fileURLToPath } from 'node:url'
 import { test } from 'uvu'
 import { equal, is, ok, throws } from 'uvu/assert'
+import { hasEnded, read, until } from '../../../../test/support/process-state.ts'
 import { guardProgram } from './guard-program.ts'
 import { type LeasedOptions, LeasedProcessError, spawnLeased } from './index.ts'
 import { type SystemCalls, systemCalls } from './perl.ts'
-import { hasEnded, read, until } from './processes.test-support.ts'
 
 const program = fileURLToPath(new URL('./parent.test-support.ts', import.meta.url))
 const hourMs = 3_600_000
