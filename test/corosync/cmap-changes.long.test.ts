@@ -124,12 +124,12 @@ for (const [flag, name, keys, count] of [
 }
 
 test('a reload that changes 50 keys is reported as one set, each key once', async () => {
-  await call('track', 'everything', { prefix: '' })
+  await call('track', 'service', { prefix: 'service.' })
   await call('iterate', 'token', { key: 'totem.token' })
   await call('track', 'few', { prefix: 'service.k1' })
   const node = cluster.node(1)
   node.configure((conf) => {
-    for (let i = 0; i < 49; i++) conf.set(`service.k${i}`, `v${i}`)
+    for (let i = 0; i < 50; i++) conf.set(`service.k${i}`, `v${i}`)
     conf.set('totem.token', 1500)
   })
   await node.reload()
@@ -140,11 +140,11 @@ test('a reload that changes 50 keys is reported as one set, each key once', asyn
   )
   equal(await waitForSets(program, 'token', 1), [['reload', 'totem.token: uint32 500 → uint32 1500']])
   const isReload = ({ cause }: { cause: string }): boolean => cause === 'reload'
-  await program.waitFor('the reload', () => setsOf(program, 'everything').some(isReload))
-  const reloads = setsOf(program, 'everything').filter(isReload)
+  await program.waitFor('the reload', () => setsOf(program, 'service').some(isReload))
+  const reloads = setsOf(program, 'service').filter(isReload)
   const keys = reloads.flatMap(({ differences }) => differences.map(({ key }) => key))
   is(reloads.length, 1)
-  equal(keys.filter((key) => /^(service\.|totem\.token$)/.test(key)).length, 50)
+  is(keys.length, 50)
   is(new Set(keys).size, keys.length)
 })
 
@@ -161,7 +161,7 @@ test('changes outside of a reload are reported one by one, and a reload without 
 })
 
 test('while the daemon is down, calls fail with CS_ERR_LIBRARY', async () => {
-  await program.call('stop', 'everything')
+  await program.call('stop', 'service')
   await call('iterate', 'iterated', { prefix: 'service.k4' })
   await put('service.lost', 'uint8', 1)
   await call('track', 'all', { prefix: 'service.' })

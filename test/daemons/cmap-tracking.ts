@@ -13,7 +13,12 @@ import {
   transcript,
   waitForChanges,
 } from '../support/programs/cmap-client.ts'
-import { type ConfigMapProgram, startConfigMap } from '../support/programs/config-map-client.ts'
+import {
+  type ConfigMapProgram,
+  linesOf,
+  setsOf,
+  startConfigMap,
+} from '../support/programs/config-map-client.ts'
 
 const test = clusterTest('libcmap, tracking')
 const all = ['ADD', 'DELETE', 'MODIFY']
@@ -50,21 +55,21 @@ test('cmap_track_add reports the old and new value of each change, but nothing i
 test('the flags select the events, and PREFIX includes all keys that begin with the name', async () => {
   for (const flag of all) await call('track', flag, 'flag.key', [flag])
   await call('track', 'prefix', 'flag.', [...all, 'PREFIX'])
-  await call('track', 'everything', '', ['ADD', 'PREFIX'])
+  await call('track', 'short', 'f', ['ADD', 'PREFIX'])
   await call('set', 'flag.key', 'uint8', 1)
   await call('set', 'flag.key', 'uint8', 2)
   await call('delete', 'flag.key')
   await call('set', 'flag.other', 'uint8', 3)
   await waitForChanges(program, 'prefix', 4)
   equal(
-    [...all, 'prefix', 'everything'].map((tracking) =>
+    [...all, 'prefix', 'short'].map((tracking) =>
       changesOf(program, tracking)
         .map(({ event }) => event)
         .join(),
     ),
     ['ADD', 'DELETE', 'MODIFY', 'ADD,MODIFY,DELETE,ADD', 'ADD,ADD'],
   )
-  await program.call('untrack', 'everything')
+  await program.call('untrack', 'short')
 })
 
 test('a key that is tracked twice is reported twice, until one tracking ends', async () => {
@@ -206,6 +211,33 @@ test('a reload reports each key separately, between two changes of config.reload
       'MODIFY config.reload_in_progress uint8 0 (1)',
     ],
   )
+})
+
+test('no prefix that a map tracks lets `pcs quorum unblock` crash the daemon', async () => {
+  const key = 'quorum.cancel_wait_for_all'
+  const map = await startConfigMap(cluster.node(1))
+  await map.call('open', 'm')
+  const accepted: string[] = []
+  for (let length = 0; length <= key.length; length++) {
+    const prefix = key.slice(0, length)
+    await call('track', 'covers', prefix, [...all, 'PREFIX']).then(
+      () => accepted.push(`CmapConnection: ${prefix}`),
+      (error) => is(error.code, 'CS_ERR_INVALID_PARAM'),
+    )
+    await map.call('track', 'm', 'covers', { prefix }).then(
+      () => accepted.push(`Cmap: ${prefix}`),
+      (error) => is(error.code, 'CS_ERR_INVALID_PARAM'),
+    )
+  }
+  await map.call('track', 'm', 'exact', { key })
+  // The daemon reads freed memory, which does not crash it each time.
+  for (let round = 0; round < 20; round++) await call('set', key, 'uint8', 1)
+  is(await call('get', key, 'uint8'), 0)
+  equal(accepted, ['Cmap: quorum.'])
+  await call('set', 'quorum.device.note', 'string', 'hello')
+  await map.waitFor('the key', () => setsOf(map, 'covers').some((set) => /hello/.test(`${linesOf(set)}`)))
+  for (const each of [key, 'quorum.device.note']) await call('delete', each)
+  await map.kill()
 })
 
 test('in the stats map, PREFIX needs ADD and DELETE, and then reports programs that come and go', async () => {

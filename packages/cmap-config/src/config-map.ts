@@ -2,7 +2,7 @@ import type { CmapInput, CmapType, CmapValue, CmapValues } from './cmap/values.t
 
 export type CmapEntry = CmapValue & { readonly key: string }
 
-/** Selects one key, or all keys that start with a prefix. The prefix `''` selects all keys. */
+/** Selects one key, or all keys that start with a prefix. */
 export type CmapKeys =
   | { readonly key: string; readonly prefix?: never }
   | { readonly prefix: string; readonly key?: never }
@@ -53,6 +53,11 @@ export interface ConfigMap extends AsyncDisposable {
   /**
    * Calls `handler` with each `CmapChanges` from now on, in order. An error that it throws becomes an uncaught
    * exception.
+   *
+   * Corosync crashes if a tracked prefix covers `quorum.cancel_wait_for_all`. So the prefix `quorum.` stands for the
+   * settings of votequorum(5) and for `quorum.device.`.
+   *
+   * @throws {CorosyncError} `CS_ERR_INVALID_PARAM`: another prefix covers that key, such as `''`
    */
   track(keys: CmapKeys, handler: (changes: CmapChanges) => void): Promise<Tracking>
   /**

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { CorosyncError, callHandler, checkType } from '@quorate/corosync-ffi'
 import { checkTracking, covers } from './changes.ts'
+import { checkPrefix, splitKeys } from './cmap/unsafe-prefixes.ts'
 import { type CmapInput, type CmapType, type CmapValue, makeValue } from './cmap/values.ts'
 import type { CmapChanges, CmapEntry, CmapKeys, Tracking, WritableMap } from './config-map.ts'
 
@@ -48,6 +49,7 @@ export class MemoryMap implements WritableMap {
 
   async track(keys: CmapKeys, handler: Handler): Promise<Tracking> {
     checkTracking(keys, handler)
+    for (const { prefix } of splitKeys(keys)) if (prefix !== undefined) checkPrefix(prefix)
     const tracking = [keys, handler] as const
     this.#handlers.add(tracking)
     return { entries: this.#select(keys), stop: () => void this.#handlers.delete(tracking) }

@@ -8,7 +8,6 @@ import {
   type CmapTrackFlag,
   notifyCallback,
   openHandle,
-  trackBits,
   ValueMemory,
 } from './handle.ts'
 import {
@@ -139,13 +138,14 @@ export class CmapConnection extends CmapHandle {
    * A reload of corosync.conf reports each key separately, between two changes of `config.reload_in_progress`.
    *
    * @param key name of the key or, with the flag `PREFIX`, the start of the names
-   * @throws {CorosyncError} `CS_ERR_INVALID_PARAM`: the handler is missing, or the flags are unknown or select no event;
+   * @throws {CorosyncError} `CS_ERR_INVALID_PARAM`: the handler is missing, the flags are unknown or select no event, or
+   * the prefix covers `quorum.cancel_wait_for_all`, which would let `pcs quorum unblock` crash the daemon;
    * `CS_ERR_NOT_SUPPORTED`: in the map `stats`, `PREFIX` needs `ADD` and `DELETE`
    */
   track(key: string, flags: readonly CmapTrackFlag[], handler: CmapChangeHandler): CmapTracking {
     checkType('cmap_track_add', 'handler', handler, 'function')
     const added = new BigUint64Array(1)
-    this.#keyed('cmap_track_add', key, trackBits(flags), notifyCallback(), null, added)
+    this.#keyed('cmap_track_add', key, this.encodeTracking(key, flags), notifyCallback(), null, added)
     const handle = added[0] as bigint
     this.receiver.set(handle, handler)
     return {

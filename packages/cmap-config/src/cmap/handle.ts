@@ -15,6 +15,7 @@ import {
   rejectArgument,
   trampoline,
 } from '@quorate/corosync-ffi'
+import { checkPrefix } from './unsafe-prefixes.ts'
 import {
   type CmapValue,
   decodeKey,
@@ -37,10 +38,12 @@ export interface CmapConnectionOptions extends HandleOptions {
 /** Numbers of the maps: CMAP_MAP_* in corosync/cmap.h. */
 const maps = { icmap: 0, stats: 1 } as const
 
+type OpenedMap = OpenedHandle<Trackings> & Pick<CmapConnectionOptions, 'map'>
+
 export async function openHandle(
   onDown: (error: Error) => void,
   options: CmapConnectionOptions,
-): Promise<OpenedHandle<Trackings>> {
+): Promise<OpenedMap> {
   const call = 'cmap_initialize_map'
   checkHandleOptions(call, options)
   const { map = 'icmap' } = options
@@ -70,6 +73,13 @@ export class ValueMemory {
 
 /** A connection with methods that run on another thread, so that a hung daemon does not block the event loop. */
 export abstract class CmapHandle extends Handle<Trackings> {
+  readonly #isStats: boolean
+
+  protected constructor(opened: OpenedMap) {
+    super(opened)
+    this.#isStats = opened.map === 'stats'
+  }
+
   /** Returns the names of the keys that start with `prefix`, without blocking the event loop. */
   async keysOnThread(prefix = ''): Promise<string[]> {
     const iteration = new BigUint64Array(1)
@@ -96,6 +106,15 @@ export abstract class CmapHandle extends Handle<Trackings> {
     return memory.decode()
   }
 
+  /** Returns the argument `track_type` of cmap_track_add(3). @throws {CorosyncError} `CS_ERR_INVALID_PARAM` */
+  protected encodeTracking(key: string, flags: readonly CmapTrackFlag[]): number {
+    const bits = encodeFlags('cmap_track_add', flags, trackFlags)
+    if (bits === trackFlags.PREFIX)
+      rejectArgument('cmap_track_add', 'flags must include ADD, DELETE or MODIFY', flags)
+    if (flags.includes('PREFIX') && !this.#isStats) checkPrefix(key)
+    return bits
+  }
+
   /** Calls a function whose second argument is a key. Errors name the key. */
   protected async keyedOnThread(name: string, key: string, ...args: Argument[]): Promise<void> {
     const encoded = encodeKey(key, name)
@@ -112,13 +131,6 @@ export abstract class CmapHandle extends Handle<Trackings> {
 /** CMAP_TRACK_*: the changes to report. `PREFIX` selects all keys that start with the given string. */
 const trackFlags = { ADD: 4, DELETE: 1, MODIFY: 2, PREFIX: 8 } as const
 export type CmapTrackFlag = keyof typeof trackFlags
-
-export function trackBits(flags: readonly CmapTrackFlag[]): number {
-  const bits = encodeFlags('cmap_track_add', flags, trackFlags)
-  if (bits === trackFlags.PREFIX)
-    rejectArgument('cmap_track_add', 'flags must include ADD, DELETE or MODIFY', flags)
-  return bits
-}
 
 /** A change of a key. Setting a key to its current value and type is not a change. */
 export interface CmapChange {

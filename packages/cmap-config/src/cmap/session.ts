@@ -8,7 +8,6 @@ import {
   type CmapTrackFlag,
   notifyCallback,
   openHandle,
-  trackBits,
 } from './handle.ts'
 import { Reloads } from './tracked.ts'
 import {
@@ -74,7 +73,8 @@ export class CmapSession extends CmapHandle {
     const [name, flags] =
       'key' in keys ? [keys.key, everyChange] : [keys.prefix, [...everyChange, 'PREFIX' as const]]
     const added = new BigUint64Array(1)
-    await this.keyedOnThread('cmap_track_add', name, trackBits(flags), notifyCallback(), null, added)
+    const bits = this.encodeTracking(name, flags)
+    await this.keyedOnThread('cmap_track_add', name, bits, notifyCallback(), null, added)
     const tracking = added[0] as bigint
     // The next turn of the event loop may already dispatch events, and those without a handler are lost.
     this.receiver.set(tracking, handler)

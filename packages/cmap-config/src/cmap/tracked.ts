@@ -3,30 +3,30 @@ import { covers, KnownEntries } from '../changes.ts'
 import type { CmapChanges, CmapEntry, CmapKeys } from '../config-map.ts'
 import type { CmapChange, CmapChangeHandler } from './handle.ts'
 import type { CmapSession } from './session.ts'
+import { splitKeys } from './unsafe-prefixes.ts'
 
 /**
  * Tracks keys of a `Cmap`, and continues after the daemon restarts. Each connection to a daemon is a session. In
  * each session, the entries are read after the tracking has started, so that no change is missed.
  */
 export class Tracked {
-  readonly #keys: CmapKeys
+  readonly #parts: readonly CmapKeys[]
   readonly #handler: (changes: CmapChanges) => void
   readonly #known = new KnownEntries()
-  #untrack: (() => void) | undefined
+  #untrack: (() => void)[] = []
   /** Whether the next report contains the changes since the last session. */
   #reconnected = false
   #stopped = false
 
   constructor(keys: CmapKeys, handler: (changes: CmapChanges) => void) {
-    this.#keys = keys
+    this.#parts = splitKeys(keys)
     this.#handler = handler
   }
 
   /** Starts in the first session. Returns the existing entries. */
   async begin(reloads: Reloads): Promise<CmapEntry[]> {
-    await this.#track(reloads)
     try {
-      this.#known.settle(await reloads.entries(this.#keys))
+      await this.#track(reloads)
     } catch (error) {
       this.stop()
       throw error
@@ -39,7 +39,6 @@ export class Tracked {
   async resume(reloads: Reloads): Promise<void> {
     this.#known.interrupt()
     await this.#track(reloads)
-    this.#known.settle(await reloads.entries(this.#keys))
     this.#reconnected = true
     if (!reloads.inProgress) this.report('reconnect')
   }
@@ -54,15 +53,22 @@ export class Tracked {
 
   stop(): void {
     this.#stopped = true
-    this.#untrack?.()
+    for (const untrack of this.#untrack.splice(0)) untrack()
   }
 
   async #track(reloads: Reloads): Promise<void> {
-    this.#untrack = await reloads.track(this.#keys, (change) => {
+    const take = (change: CmapChange): void => {
       this.#known.take(change)
       if (!reloads.inProgress) this.report('set')
-    })
-    if (this.#stopped) this.#untrack()
+    }
+    this.#untrack = []
+    for (const keys of this.#parts) {
+      const untrack = await reloads.track(keys, take)
+      if (this.#stopped) untrack()
+      else this.#untrack.push(untrack)
+    }
+    const entries = await Promise.all(this.#parts.map((keys) => reloads.entries(keys)))
+    this.#known.settle(entries.flat())
   }
 }
 

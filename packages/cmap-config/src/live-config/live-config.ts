@@ -9,8 +9,8 @@ export interface LiveConfigOptions<Schema extends StandardSchemaV1> {
   /** A `Cmap`, a `MemoryMap`, or a `StoreClient`. In the store, slashes take the place of dots. */
   readonly map: ConfigSource
   /**
-   * Section of the map, with or without the final dot: `service` stands for all keys that start with `service.`, and
-   * `''` for all keys.
+   * Section of the map, with or without the final dot: `service` stands for all keys that start with `service.`. In
+   * the store, `''` stands for all keys.
    */
   readonly prefix: string
   /** Schema of any library that implements Standard Schema. Its defaults apply to missing keys. */
