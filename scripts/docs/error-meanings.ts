@@ -71,6 +71,8 @@ export const responseMeanings: Readonly<Record<string, string>> = {
   'too-many-watches': "The client has too many of etcd's watches at this node.",
   'too-old': 'This node no longer has the entries after this event. Ask another node, or start over.',
   unauthorized: 'The token is missing, unknown, revoked or expired.',
+  unconfirmed:
+    '`force`: the group works, or would lose a voter for good. The message suggests an order, and says when to add `--yes`.',
   undecided: 'The order of `force` has no outcome yet. Look at `quorate status` before you repeat it.',
   'unknown-token': 'The join token is unknown, expired or revoked.',
   'unmanaged-cluster': '`quorate cluster` does not manage the corosync.conf of this node.',

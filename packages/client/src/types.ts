@@ -90,13 +90,14 @@ export interface AdminOperations {
       readonly dryRun?: boolean | undefined
     }): VotersResponse
     /** Reports that a node was switched off or reset. A false report can lose confirmed changes. */
-    reportFenced(input: { readonly node: number; readonly atMs: number }): undefined
+    reportFenced(input: { readonly node: number; readonly atMs: number }): FencingOutcome
     /** Continues without nodes that are lost for good. Only the operator's socket serves this. */
     force(input: {
       readonly missing?: readonly number[] | undefined
       readonly voters?: readonly number[] | undefined
       readonly logOf?: number | undefined
       readonly split?: boolean | undefined
+      readonly yes?: boolean | undefined
     }): ForcedGroup
   }
   readonly queries: {
@@ -705,6 +706,14 @@ export interface EnabledTls {
   readonly url: string | null
   /** Whether this node uses the certificate of --tls-cert instead. */
   readonly hasOwnCertificate: boolean
+}
+
+/** A group after a report of fencing. */
+export interface FencingOutcome {
+  /** True if the group already worked without the node. */
+  readonly wasWorking: boolean
+  /** Why the group still cannot commit, and what to do; `null` if it can. */
+  readonly obstacle: string | null
 }
 
 /** A key or a subfolder. */

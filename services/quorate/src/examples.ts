@@ -69,7 +69,11 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
     'quorate tls client shop --out /etc/shop/quorate',
   ],
   'quorate tls disable': ['quorate tls disable'],
-  'quorate force': ['quorate force --missing 2,3 --voters 1', 'quorate force --missing 3 --log-of 1'],
+  'quorate force': [
+    'quorate force --missing 2,3 --voters 1',
+    'quorate force --missing 2',
+    'quorate force --missing 3 --log-of 1',
+  ],
   'quorate fenced': ['quorate fenced 2'],
   'quorate lock': ['quorate lock run backup -- pg_dump -f /backup/db.sql', 'quorate lock ls'],
   'quorate lock run': [

@@ -92,6 +92,19 @@ export async function bootPcsCluster(): Promise<void> {
   await host(1).run('pcs cluster setup demo a addr=10.0.0.1 b addr=10.0.0.2')
 }
 
+/** Starts a group with the policy `votequorum` on two fresh hosts with pcs. Pacemaker does not fence. */
+export async function startPcsPair(): Promise<void> {
+  await bootPcsCluster()
+  for (const each of hosts)
+    await each.run(
+      'apt install ./quorate_0.1.0_amd64.deb; echo QUORATE_POLICY=votequorum >>/etc/default/quorate',
+    )
+  await host(1).run(
+    'pcs cluster enable --all; pcs cluster start --all --wait=300; pcs property set stonith-enabled=false',
+  )
+  await untilReady()
+}
+
 /** Follows section 1 of deploy.md on three fresh hosts. */
 export async function installCluster(): Promise<void> {
   await bootFresh([1, 2, 3])

@@ -4,15 +4,14 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { equal, is, match, not, ok } from 'uvu/assert'
 import {
-  bootPcsCluster,
   cluster,
   healthOf,
   host,
   hostSuite,
-  hosts,
   listRuns,
   pidOf,
   startJob,
+  startPcsPair,
   until,
   untilReady,
 } from './set-up.ts'
@@ -42,17 +41,7 @@ async function whileWriting(id: number, work: () => Promise<unknown>): Promise<v
   is(await host(3 - id).run('quorate kv get count; echo'), await host(id).run('cat count'))
 }
 
-test('two hosts start a group with the policy votequorum', async () => {
-  await bootPcsCluster()
-  for (const each of hosts)
-    await each.run(
-      'apt install ./quorate_0.1.0_amd64.deb; echo QUORATE_POLICY=votequorum >>/etc/default/quorate',
-    )
-  await host(1).run(
-    'pcs cluster enable --all; pcs cluster start --all --wait=300; pcs property set stonith-enabled=false',
-  )
-  await untilReady()
-})
+test('two hosts start a group with the policy votequorum', startPcsPair)
 
 test('`pcs cluster stop` lets a running job finish, and hands over', () =>
   whileWriting(1, async () => {
@@ -95,7 +84,7 @@ test('a host that has handed over does not continue alone, and the one that stop
   )
   const { code, stderr } = await host(2).exec('quorate fenced 1')
   is(code, 1)
-  match(stderr, /Start node 1/)
+  match(stderr, /newer data there.*start it/)
   not.ok(await canWrite(2))
   await host(2).run('systemctl stop quorate')
   await host(1).run('systemctl start quorate')

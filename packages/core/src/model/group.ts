@@ -79,7 +79,7 @@ export const majorityOf = (nodeids: readonly number[]): number => Math.floor(nod
 export const isMajority = (electorate: readonly number[], nodeids: readonly number[]): boolean =>
   electorate.filter((nodeid) => nodeids.includes(nodeid)).length >= majorityOf(electorate)
 
-/** Whether these nodes are a quorum of the voters (R5.37). */
+/** Whether these nodes are a majority of the voters. During a change, that needs the old and the new ones (R5.37). */
 export const isQuorum = (voters: VoterSet, nodeids: readonly number[]): boolean =>
   electorates(voters).every((electorate) => isMajority(electorate, nodeids))
 

@@ -48,14 +48,27 @@ export interface Unable {
   readonly names?: NameDifference
 }
 
+/** What the last epoch of the present nodes proves about their data, with the policy `votequorum` (R5.21). */
+export interface Evidence {
+  /**
+   * - `complete`: no absent node can have continued the group. Only the quorum of Corosync is missing.
+   * - `awaits-fencing`: the data is complete once `nodeids` are reported as fenced, because a witness is here.
+   * - `unknown`: `nodeids` voted beside a present node, and may have continued without it.
+   * - `behind`: only `nodeids` voted, for example after a hand-over. They have all that was committed since.
+   */
+  readonly data: 'complete' | 'awaits-fencing' | 'unknown' | 'behind'
+  /** The absent voters of that epoch that stand in the way. Empty if the data is complete. */
+  readonly nodeids: readonly number[]
+}
+
 /** Why no epoch can start in this view. */
 export type Obstacle =
   /**
    * Too few intact voters participate. These nodes are missing. A voter is intact if it remembers everything that it
    * ever acked (R2.2). If `missing` is empty, the quorum service of at least one voter does not report a quorum for
-   * this ring (R5.21). With policy `votequorum` and a quorum, `awaitsFencing` says whether fencing reports can help.
+   * this ring (R5.21). Only the policy `votequorum` has `evidence`.
    */
-  | { readonly reason: 'no-quorum'; readonly missing: readonly number[]; readonly awaitsFencing?: boolean }
+  | { readonly reason: 'no-quorum'; readonly missing: readonly number[]; readonly evidence?: Evidence }
   /** This node does not vote, and reaches too few of the voters. They may well have a quorum among themselves. */
   | { readonly reason: 'cut-off'; readonly missing: readonly number[] }
   /**

@@ -1,13 +1,19 @@
 // Descriptions of obstacles and warnings for operators: what is wrong, and what to do.
 
 import { describeNames, newVersionAdvice } from '../model/versions.ts'
-import type { Obstacle, Unable } from '../protocol/output.ts'
+import type { Evidence, Obstacle, Unable } from '../protocol/output.ts'
 import type { Warning } from './events.ts'
+
+/** The names of the commands that a hint may advise. */
+interface Commands {
+  readonly force: string
+  fenced(nodeid: number): string
+}
 
 type ObstacleTexts = {
   readonly [Reason in Obstacle['reason']]: (
     obstacle: Extract<Obstacle, { reason: Reason }>,
-    force: string,
+    commands: Commands,
   ) => string
 }
 
@@ -54,22 +60,53 @@ function describeStrangers({ nodeids, data, policy }: Extract<Obstacle, { reason
 export const policyAdvice =
   "To change the group's policy instead, restore a backup with --policy (docs/pacemaker.md)"
 
+const theyAre = (nodeids: readonly number[]): string => (nodeids.length === 1 ? 'it is' : 'they are')
+
+const cutOff = (missing: readonly number[]): string =>
+  `${areMissing(missing)}, or this node is cut off from ${them(missing)}`
+
+const startOrForce = (nodeids: readonly number[], force: string): string =>
+  `check the status there, and start ${them(nodeids)} or restore the network. Only if ${theyAre(nodeids)} lost for good, see ${force}`
+
+/** A text names `force` only if nothing safer lets the present nodes continue. */
+const evidenceTexts: {
+  readonly [Data in Evidence['data']]: (
+    missing: readonly number[],
+    nodeids: readonly number[],
+    commands: Commands,
+  ) => string
+} = {
+  complete: (missing) =>
+    `this node has all data, but Corosync has no quorum without ${nodes(missing)}: start ${them(missing)}, or restore the ` +
+    `network. Or, once ${theyAre(missing)} certainly off, and unless the group was forced there, run \`pcs quorum unblock\`. ` +
+    'Without pcs or wait_for_all, see docs/pacemaker.md',
+  'awaits-fencing': (_, nodeids, { fenced }) =>
+    `${cutOff(nodeids)}. This node has all data: start ${nodes(nodeids)}, or restore the network. Or, once ` +
+    `${theyAre(nodeids)} certainly off, or the service there has stopped, continue with ${nodeids.map(fenced).join(' and ')}. ` +
+    'Do not restart this node before that',
+  unknown: (_, nodeids, { force }) =>
+    `${cutOff(nodeids)}. This node cannot know whether ${nodes(nodeids)} continued without it: ${startOrForce(nodeids, force)}`,
+  behind: (_, nodeids, { force }) =>
+    `${cutOff(nodeids)}. The group has continued there without this node's vote, so expect newer data there: ` +
+    startOrForce(nodeids, force),
+}
+
 const obstacleTexts: ObstacleTexts = {
-  'no-quorum': ({ missing }, force) =>
-    missing.length === 0
-      ? 'the quorum service reports no quorum: see corosync-quorumtool -s'
-      : `${areMissing(missing)}, or this node is cut off from ${them(missing)}: check the status there, and start ` +
-        `${them(missing)} or restore the network. Only if ${missing.length === 1 ? 'it is' : 'they are'} lost for good, see ${force}`,
+  'no-quorum': ({ missing, evidence }, commands) => {
+    if (missing.length === 0) return 'the quorum service reports no quorum: see corosync-quorumtool -s'
+    if (evidence !== undefined) return evidenceTexts[evidence.data](missing, evidence.nodeids, commands)
+    return `${cutOff(missing)}: ${startOrForce(missing, commands.force)}`
+  },
   'cut-off': ({ missing }) =>
     `this node does not vote, and does not reach ${nodes(missing)}: check the group on a voter's node, and restore the ` +
     'network. If this node was removed from the cluster, stop its replica',
-  bootstrap: ({ missing }, force) =>
+  bootstrap: ({ missing }, { force }) =>
     missing.length === 0
       ? 'the voters in the view have no state, but another member knows of an earlier group: start the voters that ' +
         `have the data directories of that group, or start over with ${force}`
       : `the group has not started, because not all nodes have responded: start ${nodes(missing)}, or restart ` +
         `${them(missing)} if ${missing.length === 1 ? 'it already runs' : 'they already run'}`,
-  ambiguous: ({ index, missing }, force) =>
+  ambiguous: ({ index, missing }, { force }) =>
     `the logs differ at entry ${index}, and ` +
     (missing.length === 0
       ? `no node can tell which is right: see ${force}, and name the log to use`
@@ -95,11 +132,16 @@ const obstacleTexts: ObstacleTexts = {
  * Describes an obstacle as `CAUSE: HINT`, such as `nodes 2, 3 are missing, …: check …`. The cause has no colon, and
  * the text has no full stop at its end.
  *
- * @param force what an operator uses to force the group. Default: `replica.force`
+ * @param cli name of the CLI whose commands the hint advises. Default: the hint names the methods of `Replica`
  */
-export function describeObstacle(obstacle: Obstacle, force = 'replica.force'): string {
-  const describe = obstacleTexts[obstacle.reason] as (obstacle: Obstacle, force: string) => string
-  return describe(obstacle, force)
+export function describeObstacle(obstacle: Obstacle, cli?: string): string {
+  const describe = obstacleTexts[obstacle.reason] as (obstacle: Obstacle, commands: Commands) => string
+  return describe(
+    obstacle,
+    cli === undefined
+      ? { force: 'replica.force', fenced: (nodeid) => `replica.reportFenced(${nodeid})` }
+      : { force: `\`${cli} force --help\``, fenced: (nodeid) => `\`${cli} fenced ${nodeid}\`` },
+  )
 }
 
 type WithoutText = Exclude<Warning, { readonly text: string }>
@@ -135,7 +177,7 @@ const warningTexts: WarningTexts = {
     "The group no longer continues this replica's log: an operator has forced another one, or the voters have started a new group. This replica archives its state, and fetches that of the group.",
   'voters-differ': ({ voters, configured }) =>
     `This node is configured with ${nodes(configured)}, and the voters of the group are ${nodes(voters)}. The ` +
-    'configuration should list all voters. To let other nodes vote, use replica.changeVoters or the command `members`.',
+    'configuration should list all voters. To let other nodes vote, use replica.changeVoters or the command `members`. With the policy votequorum, only `force` can.',
   'vote-held': ({ lock }) =>
     `Another replica on this node has the node's vote (${lock}). This replica waits until the other has stopped. Close the other, or open this one with ` +
     "role: 'learner' (`ss -xlp | grep quorate-vote` shows the other process).",

@@ -108,6 +108,10 @@ export interface ReplicaEventMap {
     readonly coordinator: number
     /** Nodes of the participants, ascending. */
     readonly nodeids: readonly number[]
+    /** Nodes that vote in this epoch, ascending. With the policy `votequorum`, a commit needs all of them. */
+    readonly voting: readonly number[]
+    /** Voters that are closing, and hand over to the others in this epoch (R5.44). Only with the policy `votequorum`. */
+    readonly leaving: readonly number[]
     /** Index of the last entry before the epoch. */
     readonly base: Index
     /** Time from PREPARE to INSTALL, in milliseconds. */

@@ -595,7 +595,8 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
    * `missing` cannot continue among themselves. A node that returns with the old log archives it, emits the warning
    * `archived`, and starts over empty.
    *
-   * A group that has a majority changes its voters with `changeVoters` instead. Never call `force` on a node that was
+   * With the policy `majority`, a group that works changes its voters with `changeVoters` instead. With `votequorum`, omit
+   * `voters`: a missing voter then votes again when it returns. That policy accepts an order even if the group works. Never call `force` on a node that was
    * removed from the group. See "Forced rounds" in docs/protocol.md.
    *
    * ```ts
@@ -603,8 +604,8 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
    * await replica.ready()
    * ```
    *
-   * @throws {QuorateError} `NoQuorum`: the local daemon is down; `Rejected`: the group has a majority even without the
-   * nodes in `missing`
+   * @throws {QuorateError} `NoQuorum`: the local daemon is down; `Rejected`: the policy is `majority`, and the
+   * group has a majority even without the nodes in `missing`
    */
   force(order: ForceOrder): void {
     this.#runtime.force(order)

@@ -407,15 +407,17 @@ export class ReplicaRuntime {
   }
 
   #reportEpoch(): void {
-    const { installed } = this.loop.engine.state
+    const { installed, leaving } = this.loop.engine.state
     if (installed === null) return
     const { ballot, participants, base, roundMs, forced: isForced } = installed.install
-    const nodeids = unite(participants.map(({ nodeid }) => nodeid))
-    const coordinator = ballot.nodeid
+    const nodesOf = (some: typeof participants): number[] => unite(some.map(({ nodeid }) => nodeid))
+    const standbys = participants.filter(({ role }) => role === 'standby')
     this.events.publish('epoch', {
       ballot: describeBallot(ballot),
-      coordinator,
-      nodeids,
+      coordinator: ballot.nodeid,
+      nodeids: nodesOf(participants),
+      voting: nodesOf(participants.filter(({ role }) => role === 'voter')),
+      leaving: nodesOf(standbys.filter(({ nodeid, incarnation }) => leaving.get(nodeid) === incarnation)),
       base,
       roundMs,
       isForced,

@@ -7,7 +7,7 @@ import type { AdminContext } from './define.ts'
 import { logOperations } from './log/operations.ts'
 import { machineQueries } from './machine/operations.ts'
 import { drainCommands, getDrain } from './members/drains.ts'
-import { reportFenced } from './members/fencing.ts'
+import { reportFencedCommand } from './members/fencing.ts'
 import { forceCommand } from './members/force.ts'
 import { upgradeCommands } from './members/upgrades.ts'
 import { changeVotersCommand } from './members/voters.ts'
@@ -29,7 +29,7 @@ export function mountAdmin(context: AdminContext, prefixKinds: readonly string[]
       ...upgradeCommands,
       ...settingCommands,
       changeVoters: changeVotersCommand,
-      reportFenced,
+      reportFenced: reportFencedCommand,
       force: forceCommand,
     },
     queries: {

@@ -16,7 +16,7 @@ import type { Obstacle } from '../output.ts'
 import { memberKey, type PrepareResponse, type RoundState, type State, type ViewState } from '../state.ts'
 import { absentVoters, candidatesOf, highestEpoch, isIntact, type Promised } from './choose-log.ts'
 import { mayNeverHaveStarted, namesGroup } from './strangers.ts'
-import { hasWitness, nobodyElseGoesOn } from './votequorum.ts'
+import { findEvidence, nobodyElseGoesOn } from './votequorum.ts'
 
 /** Facts about the members, as the coordinator knows them when it decides. */
 export interface Attendance {
@@ -100,16 +100,23 @@ export function judgeView(attendance: Attendance): Primary {
   const epoch = highestEpoch(candidatesOf(all))
   const missing = absentVoters(set, voters)
   const allowed = set.policy === 'majority' || servicesAgree(attendance)
+  const noQuorum = (missing: readonly number[]): Primary => {
+    const hasEvidence = set.policy === 'votequorum' && epoch !== undefined && missing.length > 0
+    return no({
+      reason: 'no-quorum',
+      missing,
+      ...(hasEvidence && { evidence: findEvidence(attendance, epoch, missing) }),
+    })
+  }
   // A blank voter that waits for the others must not report a lost quorum, which would invite `force`.
   const awaitsStart = epoch === undefined && missing.length > 0
-  if (!allowed) return no({ reason: awaitsStart ? 'bootstrap' : 'no-quorum', missing })
+  if (!allowed) return awaitsStart ? no({ reason: 'bootstrap', missing }) : noQuorum(missing)
   if (epoch === undefined) return bootstrap(attendance, missing)
   const intact = voters.filter((voter) => isIntact(voter, epoch)).map(({ nodeid }) => nodeid)
   const enough = set.policy === 'majority' ? isQuorum(set, intact) : nobodyElseGoesOn(attendance, epoch)
   if (!enough) {
     const awaited = missing.length > 0 ? missing : absentListed(all)
-    const fencing = set.policy === 'votequorum' && { awaitsFencing: hasWitness(attendance, epoch) }
-    if (awaited.length > 0) return no({ reason: 'no-quorum', missing: awaited, ...fencing })
+    if (awaited.length > 0) return noQuorum(awaited)
     // Only a standby has a log, which may be very old. An operator must decide.
     if (intact.length === 0) return no({ reason: 'bootstrap', missing: [] })
   }

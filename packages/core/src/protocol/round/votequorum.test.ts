@@ -53,7 +53,11 @@ test('the voter that has taken over can restart alone, and the other one cannot'
   meet(ensemble, [1], [2])
   fence(ensemble, 2, 1)
   assert.ok(commits(ensemble, 1, 'restarted'))
-  assert.equal(ensemble.actor(2).state.obstacle, { reason: 'no-quorum', missing: [1], awaitsFencing: false })
+  assert.equal(ensemble.actor(2).state.obstacle, {
+    reason: 'no-quorum',
+    missing: [1],
+    evidence: { data: 'behind', nodeids: [1] },
+  })
 })
 
 test('a voter that has handed over does not vote again in a later round', () => {

@@ -5,7 +5,7 @@ import { sameBallot } from '../../model/ballot.ts'
 import type { Participant } from '../../model/entry.ts'
 import type { EpochRecord } from '../../model/storage-record.ts'
 import type { InputOf } from '../input.ts'
-import { notify } from '../output.ts'
+import { type Evidence, notify } from '../output.ts'
 import type { PrepareResponse, State } from '../state.ts'
 import { candidatesOf, highestEpoch, isHere, type Promised } from './choose-log.ts'
 import type { Attendance } from './primary.ts'
@@ -20,23 +20,47 @@ const shows = ({ promise }: Pick<Promised, 'promise'>, { ballot }: EpochRecord):
   sameBallot(promise.epoch.ballot, ballot)
 
 /** Whether a voter here knows that all voters of `epoch` have adopted it, and that none has continued without it. */
-export function hasWitness({ voters }: Attendance, epoch: EpochRecord): boolean {
+function hasWitness({ voters }: Attendance, epoch: EpochRecord): boolean {
   return voters
     .filter((voter) => shows(voter, epoch) && votesIn(epoch, voter.nodeid))
     .some(({ promise }) => promise.sawCommit && !promise.isLeaving)
 }
 
+/** Returns the nodes that were reported as fenced in `epoch` (R5.22). */
+const listFenced = ({ all }: Attendance, epoch: EpochRecord): number[] =>
+  all.filter((member) => shows(member, epoch)).flatMap(({ promise }) => promise.fenced)
+
 /** Whether condition 2b or 2c of R5.21 holds: no other voters can have continued from `epoch`. */
 export function nobodyElseGoesOn(attendance: Attendance, epoch: EpochRecord): boolean {
-  const { set, voters, all, nodeids } = attendance
+  const { set, voters, nodeids } = attendance
   const isPresent = (nodeid: number): boolean => voters.some((voter) => voter.nodeid === nodeid)
   const needed = votersIn(epoch)
   // A restored backup has no epoch. The old group may still run on another node of the ring (R5.35).
   if (needed.length === 0) return set.nodeids.filter((nodeid) => nodeids.includes(nodeid)).every(isPresent)
   if (needed.every((participant) => isHere(participant, voters))) return true
-  const fenced = all.filter((member) => shows(member, epoch)).flatMap(({ promise }) => promise.fenced)
+  const fenced = listFenced(attendance, epoch)
   const areAccountedFor = needed.every(({ nodeid }) => isPresent(nodeid) || fenced.includes(nodeid))
   return areAccountedFor && hasWitness(attendance, epoch)
+}
+
+/**
+ * Says what `epoch` proves in a view that is not primary. Only messages for operators depend on this.
+ *
+ * @param missing the nodes for which the view waits
+ */
+export function findEvidence(
+  attendance: Attendance,
+  epoch: EpochRecord,
+  missing: readonly number[],
+): Evidence {
+  if (nobodyElseGoesOn(attendance, epoch)) return { data: 'complete', nodeids: [] }
+  const absent = missing.filter((nodeid) => votesIn(epoch, nodeid))
+  // The view waits because of a restore, or of a lost store.
+  if (absent.length === 0) return { data: 'unknown', nodeids: missing }
+  if (!hasWitness(attendance, epoch))
+    return { data: absent.length === votersIn(epoch).length ? 'behind' : 'unknown', nodeids: absent }
+  const reported = listFenced(attendance, epoch)
+  return { data: 'awaits-fencing', nodeids: absent.filter((nodeid) => !reported.includes(nodeid)) }
 }
 
 /** Notes a fencing report for this replica's epoch (R5.22). Returns false if it rejects the report. */

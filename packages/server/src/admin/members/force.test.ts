@@ -97,7 +97,7 @@ test('an order that is never carried out fails at its deadline, even if the grou
   await rejection(context, { missing: [2, 3], voters: [1] })
   const { survivor } = context
   const replica: Pick<Replica, 'on' | 'force' | 'status'> = {
-    status: survivor.status,
+    status: { ...survivor.status, primary: false },
     on: (name, listener) => survivor.on(name, listener),
     force: () => {},
   }

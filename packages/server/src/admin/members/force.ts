@@ -1,12 +1,19 @@
 // `force` lets a group continue without nodes that are lost for good. Only the operator's socket serves it.
 
-import { type ForceOrder, type Obstacle, QuorateError, type Replica, type ReplicaStatus } from '@quorate/core'
+import {
+  type ForceOrder,
+  isQuorum,
+  type Obstacle,
+  QuorateError,
+  type Replica,
+  type ReplicaStatus,
+} from '@quorate/core'
 import { z } from 'zod'
 import { RequestError } from '../../errors.ts'
 import { cliName } from '../../service/cli-name.ts'
 import { strict } from '../../service/schemas.ts'
 import { define, operatorCommand } from '../define.ts'
-import { describeObstacle, whyNot } from '../status/operator-messages.ts'
+import { describeObstacle, nameNodes, whyNot } from '../status/operator-messages.ts'
 import { checkOtherNodes } from './other-nodes.ts'
 
 const deadlineMs = 10_000
@@ -16,12 +23,16 @@ const nodeids = z.array(z.number())
 export const forceCommand = define.command({
   ...operatorCommand,
   summary: "Continues without nodes that are lost for good. Only the operator's socket serves this",
-  audit: ['missing', 'voters', 'logOf', 'split'],
+  audit: ['missing', 'voters', 'logOf', 'split', 'yes'],
   input: strict({
     missing: nodeids.optional().describe('All voters that are lost'),
     voters: nodeids.optional().describe('Nodes that vote from now on. Default: the same as before'),
     logOf: z.number().optional().describe('Node whose log to use, if the logs differ'),
     split: z.boolean().optional().describe('Forces the group without asking the other nodes'),
+    yes: z
+      .boolean()
+      .optional()
+      .describe('Confirms an order to a group that works, or a change of the voters with votequorum'),
   }),
   result: z
     .object({
@@ -47,6 +58,9 @@ const onlySocket = (): string =>
  */
 const forcedRoundMs = 2_000
 
+/** An order, and whether the operator has confirmed that it is unusual. */
+type Order = ForceOrder & { readonly yes?: boolean | undefined }
+
 type ForcedReplica = Pick<Replica, 'on' | 'force' | 'status'>
 
 /**
@@ -58,12 +72,12 @@ type ForcedReplica = Pick<Replica, 'on' | 'force' | 'status'>
  */
 export async function force(
   replica: ForcedReplica,
-  order: ForceOrder,
+  given: Order,
   deadlineMs: number,
 ): Promise<Pick<ReplicaStatus, 'primary' | 'members' | 'voters'>> {
   if (replica.status.members.length === 0) throw new RequestError(503, ...whyNot(replica.status))
-  // With a majority, no order is suggested: the replica rejects one that is needless.
-  if (!replica.status.primary) rejectHopeless(order, replica.status)
+  checkOrder(given, replica.status)
+  const { yes: _, ...order } = given
   const { generation: before } = replica.status
   const obstacle = await firstOutcome(replica, order, deadlineMs)
   const { primary, members, voters, generation } = replica.status
@@ -74,31 +88,73 @@ export async function force(
 }
 
 /**
- * Rejects an order that cannot work, and suggests one that can.
+ * Rejects an order that is needless, cannot work, or lacks a confirmation. Suggests one that the node accepts.
  *
- * @throws {RequestError} `no-quorum`
+ * @throws {RequestError} `rejected`, `no-quorum`, `unconfirmed`
  */
-function rejectHopeless(order: ForceOrder, { members, voters }: ReplicaStatus): void {
+function checkOrder(order: Order, status: ReplicaStatus): void {
+  const { primary, voters, upToDate } = status
+  const working = upToDate.filter((nodeid) => !order.missing?.includes(nodeid))
+  if (primary && voters.policy === 'majority' && isQuorum(voters, working))
+    throw new RequestError(409, 'rejected', needless())
+  const { why, better } = completeOrder(order, status)
+  if (primary && !order.yes) throw unconfirmed(describeRisks(better, status), { ...better, yes: true })
+  const dropped = listDropped(order, status)
+  if (dropped.length > 0 && !order.yes)
+    throw unconfirmed(
+      `with the policy votequorum, ${nameNodes(dropped)} would lose the vote for good. If you want that, add --yes. ` +
+        'A missing node can keep its vote, and use it when it returns. To continue that way, give the following order',
+      { ...better, voters: undefined },
+    )
+  if (why === null) return
+  const message = `Nothing is forced: ${why}. ${primary ? 'Give the following order' : instead}`
+  throw new RequestError(409, 'no-quorum', message, { details: { order: better } })
+}
+
+const unconfirmed = (why: string, order: Order): RequestError =>
+  new RequestError(409, 'unconfirmed', `Nothing is forced: ${why}`, { details: { order } })
+
+/** Returns why an order cannot work, or `null`, and the closest order that can. */
+function completeOrder(
+  order: Order,
+  { members, voters }: ReplicaStatus,
+): { why: string | null; better: Order } {
   const isHere = (nodeid: number): boolean => members.some((member) => member.nodeid === nodeid)
   const { missing = [], voters: voting = voters.next ?? voters.nodeids, logOf } = order
   const unnamed = [...new Set([...voters.nodeids, ...(voters.next ?? [])])].filter(
     (nodeid) => !isHere(nodeid) && !missing.includes(nodeid),
   )
   const present = voting.filter(isHere)
-  const isMinority = present.length > 0 && present.length * 2 <= voting.length
-  const isIncomplete = unnamed.length > 0 && logOf === undefined
-  if (!isIncomplete && !isMinority) return
-  const why = isIncomplete
-    ? `the order does not list all missing nodes (not listed: ${unnamed.join(', ')})`
-    : `a majority of the nodes that would vote (${voting.join(', ')}) must be in the view`
-  const better = { missing: [...missing, ...unnamed], logOf, voters: isMinority ? present : order.voters }
-  throw new RequestError(409, 'no-quorum', `Nothing is forced: ${why}. ${instead}`, {
-    details: { order: better },
-  })
+  // With `votequorum`, a commit needs only the voters that take part.
+  const isMinority = voters.policy === 'majority' && present.length > 0 && present.length * 2 <= voting.length
+  const better = { ...order, missing: [...missing, ...unnamed], voters: isMinority ? present : order.voters }
+  if (unnamed.length > 0 && logOf === undefined)
+    return { why: `the order does not list all missing nodes (not listed: ${unnamed.join(', ')})`, better }
+  const why = `a majority of the nodes that would vote (${voting.join(', ')}) must be in the view`
+  return { why: isMinority ? why : null, better }
 }
 
-const needless = (): string =>
-  `Nothing is forced, because the group has a majority. To change its voters, see \`${cliName()} members --help\``
+/** Returns the voters that an order drops for good. With the policy `majority`, the group can add them again. */
+const listDropped = (order: Order, { voters: { policy, nodeids } }: ReplicaStatus): number[] =>
+  policy === 'majority' ? [] : nodeids.filter((nodeid) => order.voters?.includes(nodeid) === false)
+
+function describeRisks(order: Order, status: ReplicaStatus): string {
+  const dropped = listDropped(order, status)
+  const canLose = (order.missing ?? []).length > 0 || order.logOf !== undefined
+  return [
+    'the group has a quorum',
+    ...(status.voters.policy === 'majority' ? [changeVotersHint()] : []),
+    ...(dropped.length > 0
+      ? [`With the policy votequorum, ${nameNodes(dropped)} would lose the vote for good`]
+      : []),
+    `An order makes clients start their event streams over${canLose ? ', and loses any change that only an ignored node has' : ''}`,
+    'To force the group anyway, give the following order',
+  ].join('. ')
+}
+
+const changeVotersHint = (): string => `To change its voters, see \`${cliName()} members --help\``
+
+const needless = (): string => `Nothing is forced, because the group has a majority. ${changeVotersHint()}`
 
 const instead =
   'Start the missing nodes. If they are lost for good, make sure that they cannot continue as a separate group, and then give the following order'
@@ -115,7 +171,7 @@ const undecidedMessage = (deadlineMs: number): string =>
  * Gives the order to the replica. Returns `null` once the replica is part of a majority. Otherwise, returns its
  * obstacle, or `'undecided'` if it has none at the deadline.
  *
- * @throws {RequestError} `bad-request`, `rejected`
+ * @throws {RequestError} `bad-request`
  */
 async function firstOutcome(
   replica: ForcedReplica,
@@ -152,8 +208,6 @@ async function firstOutcome(
   } catch (error) {
     if (error instanceof QuorateError && error.code === 'BadOption')
       throw new RequestError(400, 'bad-request', error.message)
-    if (error instanceof QuorateError && error.code === 'Rejected')
-      throw new RequestError(409, 'rejected', needless())
     throw error
   } finally {
     for (const end of ends) end()

@@ -45,15 +45,7 @@ export function explainOutage(status: ReplicaStatus): Finding {
   if (obstacle === null) return explainRound(status)
   const [cause, ...rest] = describeObstacle(obstacle).split(': ')
   const hint = rest.join(': ').replace(/^./, (first) => first.toUpperCase())
-  const awaitsFencing = obstacle.reason === 'no-quorum' && obstacle.awaitsFencing
-  const advice = awaitsFencing
-    ? `. Once a missing node is switched off, or its service has stopped, \`${cliName()} fenced\` lets the group continue`
-    : ''
-  return {
-    code: obstacle.reason,
-    message: `Nothing can be committed here: ${cause}`,
-    hint: `${hint}${advice}`,
-  }
+  return { code: obstacle.reason, message: `Nothing can be committed here: ${cause}`, hint }
 }
 
 /** The round of this view has not ended, so no obstacle is known yet. */
@@ -78,9 +70,12 @@ export function whyNot(status: ReplicaStatus): readonly [code: string, message: 
 export const nameNodes = (nodeids: readonly number[]): string =>
   `${nodeids.length === 1 ? 'node' : 'nodes'} ${nodeids.join(', ')}`
 
-/** Describes an obstacle, and what to do. The text may name `quorate force`, which every service supports. */
-export const describeObstacle = (obstacle: Obstacle): string =>
-  describe(obstacle, `\`${cliName()} force --help\``)
+/** Describes an obstacle, and what to do. The text may name `force` and `fenced`, which every service supports. */
+export const describeObstacle = (obstacle: Obstacle): string => describe(obstacle, cliName())
+
+/** Says how a group with the policy `votequorum` gets these voters. */
+export const forceVotersHint = (nodeids: readonly number[]): string =>
+  `run "${cliName()} force --voters ${nodeids}" on a node that works`
 
 /**
  * Logs whether the replica can commit, and logs each change: Corosync is down, the majority is lost, the majority is

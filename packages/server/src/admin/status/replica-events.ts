@@ -42,6 +42,8 @@ export function recordReplica(
     const message = `Attempt ${facts.attempt} of the effect ${facts.key} has failed on this node: ${error}`
     record({ kind: 'effect', level: 'warn', message, facts })
   })
+  // A node hands over while it closes, so these events must outlive the others.
+  followHandOvers(replica, record)
   const [describeView, describeVoters] = [followViews(replica), followVoters()]
   const ends = [
     replica.on('view', (view) => {
@@ -90,6 +92,27 @@ function describeEpoch(epoch: ReplicaEventMap['epoch']): NewEvent {
   const round = `Node ${coordinator} has finished ${isForced ? 'a forced' : 'a'} round in ${roundMs} ms`
   const message = `${round}: epoch ${ballot} of ${nameNodes(nodeids)} starts after entry ${base}`
   return { ...info('round', message, epoch), level: isForced ? 'warn' : 'info' }
+}
+
+/** Records each hand-over (R5.44), and each voter that is back (R5.45), once the group has committed its epoch. */
+function followHandOvers(replica: Replica, record: (event: NewEvent) => void): void {
+  let adopted: ReplicaEventMap['epoch'] | undefined
+  let committed: ReplicaEventMap['epoch'] | undefined
+  replica.on('epoch', (epoch) => {
+    adopted = epoch
+  })
+  replica.on('primary', () => {
+    const before = committed
+    committed = adopted
+    if (committed === undefined || replica.status.voters.policy !== 'votequorum') return
+    const { voting, leaving } = committed
+    for (const node of leaving.filter((each) => !before?.leaving.includes(each))) {
+      const message = `Node ${node} has handed over to ${nameNodes(voting)}. From now on, the newest data is there`
+      record(info('voters', message, { node, voting }))
+    }
+    for (const node of voting.filter((each) => before?.voting.includes(each) === false))
+      record(info('voters', `Node ${node} has caught up, and votes again`, { node, voting }))
+  })
 }
 
 function describeTransfer(node: number, transfer: ReplicaEventMap['transfer']): NewEvent {

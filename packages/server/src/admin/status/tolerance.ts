@@ -3,7 +3,7 @@
 import type { QuorumSettings } from '@quorate/cmap-config'
 import type { VoterSet } from '@quorate/core'
 import { cliName } from '../../service/cli-name.ts'
-import { type Finding, nameNodes } from './operator-messages.ts'
+import { type Finding, forceVotersHint, nameNodes } from './operator-messages.ts'
 
 const restoreWith = (policy: VoterSet['policy']): string =>
   `restore a backup with "--policy ${policy}": see docs/pacemaker.md`
@@ -18,8 +18,9 @@ export function* findToleranceProblems(
   if (policy === 'votequorum' && others.length > 0)
     yield {
       code: 'fixed-voters',
-      message: `A group with the policy votequorum keeps its voters, so ${nameNodes(others)} will never vote`,
-      hint: `To let all hosts vote, ${restoreWith('majority')}`,
+      message: `A group with the policy votequorum keeps its voters, so ${nameNodes(others)} cannot vote`,
+      // Two hosts would survive no failure with the policy majority. More hosts then need no fencing.
+      hint: `To let all hosts vote, ${listed.length > 2 ? restoreWith('majority') : forceVotersHint(listed)}`,
     }
   if (listed.length < 2 || voters.length > 2) return
   const hasTieBreaker = twoNode === true || device.model !== undefined
@@ -36,6 +37,6 @@ export function* findToleranceProblems(
     yield {
       code: 'no-tolerance',
       message: 'The group may survive no failure, because corosync.conf has neither two_node nor a qdevice',
-      hint: 'Set "two_node: 1" in the section "quorum" on both hosts',
+      hint: 'Set "two_node: 1" in the section "quorum" on both hosts, and run "corosync-cfgtool -R"',
     }
 }

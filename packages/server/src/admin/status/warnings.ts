@@ -3,7 +3,7 @@
 import type { Replica, ReplicaStatus, Warning } from '@quorate/core'
 import { cliName } from '../../service/cli-name.ts'
 import type { FoundProblem } from '../../service/reports.ts'
-import { nameNodes } from './operator-messages.ts'
+import { forceVotersHint, nameNodes } from './operator-messages.ts'
 
 /** Nothing tells when a failed function works again. So it is a problem for this long, which suffices for an alert. */
 const failureMs = 3_600_000
@@ -69,10 +69,10 @@ const rules: { readonly [Notice in Warning['notice']]: Rule<Extract<Warning, { n
     // The coordinator of each round warns again, just before the round's epoch starts.
     lasts: ({ epochs }) => epochs <= 1,
   }),
-  'voters-differ': ({ voters, configured }) => ({
+  'voters-differ': ({ voters, configured }, { voters: { policy } }) => ({
     code: 'voters-differ',
     message: `The voters are ${nameNodes(voters)}, but the configuration has ${nameNodes(configured)}`,
-    hint: `Correct the configuration, or change the voters with "${cliName()} members"`,
+    hint: `Correct the configuration, or ${policy === 'majority' ? `change the voters with "${cliName()} members"` : forceVotersHint(configured)}`,
     lasts: ({ status, listed }) =>
       `${status.voters.nodeids}` === `${voters}` && voters.some((each) => !listed.includes(each)),
   }),

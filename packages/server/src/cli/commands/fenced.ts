@@ -1,8 +1,8 @@
 // The command `fenced`: tells the node on this host that another one was switched off. See docs/pacemaker.md.
 
-import { ServiceError } from '@quorate/client'
+import { type FencingOutcome, ServiceError } from '@quorate/client'
 import { pause } from '@quorate/client/base'
-import { type Command, InvalidArgumentError } from '../command-line/index.ts'
+import { CliError, type Command, InvalidArgumentError, plain } from '../command-line/index.ts'
 import { GroupClient } from './group-client.ts'
 import { findNode } from './node.ts'
 import { type Shell, withClient } from './shell.ts'
@@ -11,11 +11,16 @@ const notes = `
 Only for a group with the policy votequorum. Run it on the surviving host, once the other one was switched
 off or reset, or its service has failed. IF THE SERVICE STILL RUNS THERE, CONFIRMED CHANGES CAN BE LOST.
 An alert agent of Pacemaker can run this command automatically: see docs/pacemaker.md. A service that
-stops cleanly hands over, and needs no report.`
+stops cleanly hands over, and needs no report.
+
+The command fails if the group still cannot commit after the report, and says what to do. With --at, as an
+alert runs it, that is only a warning, unless the fenced node may have newer data.`
 
 /** Fencing can be faster than Corosync, which excludes a dead node after 7 s by default. */
 const exclusionMsMax = 60_000
 const retryMs = 500
+/** The node waits up to 10 s for the group to continue. */
+const responseTimeoutMs = 20_000
 
 export function fencedCommand(cli: Command, shell: Shell): void {
   const command = cli
@@ -25,15 +30,26 @@ export function fencedCommand(cli: Command, shell: Shell): void {
     .option('--at <time>', 'time of the fencing, in seconds since 1970; default: now', parseTime)
     .option('--json', 'print the response as JSON')
     .addHelpText('after', notes)
-    .action((given, { at: atMs = Date.now(), json }, self) =>
-      withClient(GroupClient, self, shell, async (client) => {
+    .action((given, { at, json }, self) => {
+      const atMs = at ?? Date.now()
+      return withClient(GroupClient, self, shell, async (client) => {
         const node = await findNode(client, given)
-        await report(client, { node, atMs }, shell)
-        await shell.out(json ? JSON.stringify({ node }) : `Node ${node} counts as fenced`)
-      }),
-    )
+        const outcome = await report(client, { node, atMs }, shell)
+        if (json) await shell.out(JSON.stringify({ node, ...outcome }))
+        else if (outcome.obstacle === null) await shell.out(describeSuccess(node, outcome))
+        if (outcome.obstacle === null) return
+        const text = plain(`The report does not let the group continue. ${outcome.obstacle}`)
+        if (at === undefined) throw new CliError(1, text)
+        shell.problem(text)
+      })
+    })
   shell.addConnectionOptions(command)
 }
+
+const describeSuccess = (node: number, { wasWorking }: FencingOutcome): string =>
+  wasWorking
+    ? `The group already works without node ${node}, so it needs no report`
+    : `Node ${node} counts as fenced, and the group continues`
 
 function parseTime(text: string): number {
   if (/^[1-9]\d{0,9}(\.\d+)?$/.test(text)) return Math.floor(Number(text) * 1000)
@@ -44,11 +60,11 @@ async function report(
   { admin }: GroupClient,
   body: { node: number; atMs: number },
   shell: Shell,
-): Promise<void> {
+): Promise<FencingOutcome> {
   const endMs = performance.now() + exclusionMsMax
   for (let attempt = 1; ; attempt++) {
     try {
-      return await admin.submit.reportFenced(body)
+      return await admin.submit.reportFenced(body, { responseTimeoutMs })
     } catch (error) {
       if (!(error instanceof ServiceError && error.code === 'in-view') || performance.now() > endMs)
         throw error

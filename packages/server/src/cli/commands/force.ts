@@ -27,7 +27,11 @@ Never run it on a host that was removed from the group: if it returns, its old d
 The node first asks the missing nodes. It stops if one has a majority, or responds but cannot be verified.
 It names those that it could not ask: their silence proves nothing.
 
-While the group has a majority, use "${cli} members" instead: it changes the voters, and loses nothing.`
+With the policy majority, --voters names the nodes that remain. While the group works, use "${cli} members"
+instead: it changes the voters, and loses nothing.
+
+With the policy votequorum, first see whether "${cli} status" advises something safer. Give only --missing:
+a missing node then votes again when it returns. A node that --voters omits loses its vote for good.`
 
 export function forceCommand(cli: Command, shell: Shell): void {
   cli
@@ -41,6 +45,7 @@ export function forceCommand(cli: Command, shell: Shell): void {
     )
     .option('--log-of <node>', 'node whose log to use, if the logs differ', wholeNumber({ min: 1 }))
     .option('--split', 'do not ask the missing nodes. If they have a majority, there are then two groups')
+    .option('--yes', 'confirm an order to a group that works, or one that drops a voter with votequorum')
     .option('--json', 'print the response of the node as JSON')
     .addOption(
       readEnvironment(
@@ -48,31 +53,30 @@ export function forceCommand(cli: Command, shell: Shell): void {
       ).default(defaultSocket(shell.group)),
     )
     .addHelpText('after', notes(shell.name))
-    .action(async ({ missing, voters, logOf, split, operator, json: asJson }) => {
+    .action(async ({ missing, voters, logOf, split, yes, operator, json: asJson }) => {
       if (missing === undefined && voters === undefined && logOf === undefined)
-        throw new UsageError('Name the lost nodes with --missing, and the voters that remain with --voters.')
+        throw new UsageError('Name the lost nodes with --missing.')
       using _ = announceWait(shell, () => 'the remaining nodes to carry out the order')
-      const response = await send(operator, { missing, voters, logOf, split }, shell)
+      const response = await send(operator, { missing, voters, logOf, split, yes }, shell)
       for (const warning of response.warnings) shell.problem(plain(`Warning: ${warning}`))
-      await shell.out(asJson ? JSON.stringify(response) : describe(response))
+      await shell.out(asJson ? JSON.stringify(response) : describe(response, shell))
     })
 }
 
-function describe({ primary, members, voters }: ForcedGroup): string {
+function describe({ primary, members, voters }: ForcedGroup, { name }: Shell): string {
   const voting = voters.nodeids.join(', ')
   return primary
     ? `The group continues. Present nodes: ${members.map(({ nodeid }) => nodeid).join(', ')}; voters: ${voting}`
-    : `The voters are now ${voting}. The group continues when a majority of them is running`
+    : `The voters are now ${voting}, but the group cannot commit yet. See "${name} status"`
 }
+
+/** The input of the operation `force`. */
+type Order = ForceOrder & { readonly split?: boolean | undefined; readonly yes?: boolean | undefined }
 
 /** Time to wait for the response. The node may first wait 5 s for the missing nodes, and 10 s for the group to continue. */
 const responseTimeoutMs = 25_000
 
-async function send(
-  path: string,
-  order: ForceOrder & { split: true | undefined },
-  shell: Shell,
-): Promise<ForcedGroup> {
+async function send(path: string, order: Order, shell: Shell): Promise<ForcedGroup> {
   const { signal } = shell
   const node = new Node(`unix:${pathToFileURL(path).pathname}`)
   const { request, read } = prepareAdminCall('commands', 'force', order)
@@ -91,7 +95,7 @@ async function send(
 interface Failure {
   readonly message: string
   /** The order that the node suggests instead. */
-  readonly order?: ForceOrder
+  readonly order?: Order
 }
 
 /** Returns the message of a failure, with the command that the node at `path` suggests instead. */
@@ -100,12 +104,13 @@ const explain = ({ message, order }: Failure, path: string, { name, group }: She
     ? plain(message)
     : `${message}:\n  ${quote([name, 'force', ...optionsOf(order, path === defaultSocket(group) ? '' : path)])}`
 
-function optionsOf({ missing = [], voters = [], logOf }: ForceOrder, operator: string): string[] {
+function optionsOf({ missing = [], voters = [], logOf, yes }: Order, operator: string): string[] {
   const options = {
     missing: missing.join(),
     voters: voters.join(),
     'log-of': `${logOf ?? ''}`,
     operator,
   }
-  return Object.entries(options).flatMap(([name, value]) => (value === '' ? [] : [`--${name}`, value]))
+  const words = Object.entries(options).flatMap(([name, value]) => (value === '' ? [] : [`--${name}`, value]))
+  return yes ? [...words, '--yes'] : words
 }

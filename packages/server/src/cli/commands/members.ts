@@ -13,7 +13,8 @@ const notes = `
 Up to five nodes of corosync.conf become voters automatically. The others are standbys, which have all data
 but no vote. These commands override that choice: a removed voter stays a standby until you add it. The
 group keeps working during a change, loses nothing, and needs no restart. It is safe to repeat a command
-after an interruption. To add and remove hosts, see "quorate cluster".`
+after an interruption. To add and remove hosts, see "quorate cluster". A group with the policy votequorum
+keeps its voters: see docs/pacemaker.md.`
 
 /** Pause between two looks at nodes that catch up, in milliseconds. */
 const lookMs = 500

@@ -1,0 +1,159 @@
+// Hosts in one process, which stop, lose power and boot. Their quorum is that of Corosync with `two_node`, or with
+// `last_man_standing`: a host that has booted waits for all others once, and is quorate from then on.
+
+import { setTimeout as sleep } from 'node:timers/promises'
+import {
+  defineMachine,
+  MemoryDisk,
+  MemoryNetwork,
+  openReplica,
+  type QuorumPolicy,
+  type Replica,
+  type Transport,
+} from '@quorate/core'
+
+const counter = defineMachine({
+  name: 'counter',
+  version: 1,
+  initial: () => ({ value: 0 }),
+  reducers: { count: (state) => ++state.value },
+})
+
+export type Counter = Replica<typeof counter>
+
+/** Only a hang exceeds this time, however slow the host is. */
+export const hangMs = 60_000
+
+/** @throws {Error} `holds` has not returned true within `hangMs` */
+export async function until(what: string, holds: () => boolean): Promise<void> {
+  const endMs = performance.now() + hangMs
+  while (!holds()) {
+    if (performance.now() > endMs) throw new Error(`Not within ${hangMs} ms: ${what}`)
+    await sleep(10)
+  }
+}
+
+export class Hosts {
+  readonly nodeids: readonly number[]
+  readonly policy: QuorumPolicy
+  /** Number of writes that were confirmed. */
+  confirmed = 0
+  readonly #network: MemoryNetwork
+  readonly #disks = new Map<number, MemoryDisk>()
+  readonly #running = new Map<number, Counter>()
+  readonly #opened: Counter[] = []
+  readonly #off = new Set<number>()
+  /** The hosts on which `wait_for_all` denies the quorum. */
+  readonly #waiting = new Set<number>()
+
+  private constructor(policy: QuorumPolicy, nodeids: readonly number[]) {
+    this.policy = policy
+    this.nodeids = nodeids
+    this.#network = new MemoryNetwork({ nodes: nodeids, quorum: 'before' })
+  }
+
+  /** Starts a group, and lets it confirm a write. */
+  static async start(policy: QuorumPolicy, nodeids: readonly number[]): Promise<Hosts> {
+    const hosts = new Hosts(policy, nodeids)
+    await Promise.all(nodeids.map((nodeid) => hosts.boot(nodeid)))
+    await Promise.all(nodeids.map((nodeid) => hosts.replica(nodeid).ready({ deadlineMs: hangMs })))
+    await hosts.write(1)
+    return hosts
+  }
+
+  replica(nodeid: number): Counter {
+    const replica = this.#running.get(nodeid)
+    if (replica === undefined) throw new RangeError(`Node ${nodeid} does not run`)
+    return replica
+  }
+
+  /** The nodes whose service does not run. */
+  get absent(): number[] {
+    return this.nodeids.filter((nodeid) => !this.#running.has(nodeid))
+  }
+
+  async write(nodeid: number): Promise<void> {
+    this.confirmed = await this.replica(nodeid).submit.count()
+  }
+
+  /** Switches a host on if it is off, and starts its service with this configuration. */
+  async boot(nodeid: number, voters = this.nodeids): Promise<void> {
+    if (this.#off.delete(nodeid)) this.#waiting.add(nodeid)
+    if (this.#off.size === 0) this.#waiting.clear()
+    this.#network.restartNode(nodeid)
+    const disk = this.#disks.get(nodeid) ?? new MemoryDisk()
+    this.#disks.set(nodeid, disk)
+    const replica = await openReplica({
+      machine: counter,
+      group: 'counter',
+      transport: this.#transport(nodeid),
+      voters,
+      policy: this.policy,
+      storage: disk.open(),
+      timeouts: { noQuorumMs: hangMs },
+    })
+    // Without listeners, the replica writes these to the process's warnings.
+    for (const name of ['warning', 'no-quorum'] as const) replica.on(name, () => {})
+    this.#running.set(nodeid, replica)
+    this.#opened.push(replica)
+  }
+
+  async stopService(nodeid: number): Promise<void> {
+    await this.replica(nodeid).close()
+    this.#running.delete(nodeid)
+  }
+
+  async shutDown(nodeid: number): Promise<void> {
+    await this.stopService(nodeid)
+    this.#switchOff(nodeid)
+  }
+
+  async losePower(nodeid: number): Promise<void> {
+    this.#disks.get(nodeid)?.crash()
+    this.#switchOff(nodeid)
+    await this.stopService(nodeid)
+  }
+
+  replaceDisk(nodeid: number): void {
+    this.#disks.delete(nodeid)
+  }
+
+  isWaiting(nodeid: number): boolean {
+    return this.#waiting.has(nodeid)
+  }
+
+  /** Acts as `pcs quorum unblock`. @throws {Error} the host does not wait, so pcs would fail */
+  async unblock(nodeid: number): Promise<void> {
+    if (!this.#waiting.delete(nodeid)) throw new Error('The cluster is not waiting for any nodes')
+    const view = this.replica(nodeid).once('view')
+    this.#network.reform(this.nodeids.filter((each) => !this.#off.has(each)))
+    await view
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.all(this.#opened.map((replica) => replica.close()))
+  }
+
+  #switchOff(nodeid: number): void {
+    this.#off.add(nodeid)
+    this.#network.crashNode(nodeid)
+  }
+
+  #transport(nodeid: number): Transport {
+    const transport = this.#network.node(nodeid)
+    return {
+      ...transport,
+      join: (group, listener, direct) =>
+        transport.join(
+          group,
+          (event) =>
+            listener(
+              'quorate' in event && event.quorate !== null
+                ? { ...event, quorate: !this.#waiting.has(nodeid) }
+                : event,
+            ),
+          direct,
+        ),
+    }
+  }
+}
