@@ -1,11 +1,12 @@
 // `quorate kv follow`, with three nodes in this process.
 
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { StoreClient } from '@quorate/client'
 import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { temporaryFolder } from '../../../../scripts/temporary-folder.ts'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { type Nodes, openNodes, start, timeouts, token, until } from '../program.test-support.ts'
 
 const test = suite<{ nodes: Nodes; client: StoreClient }>('quorate kv follow')
@@ -70,6 +71,25 @@ test('a command that fails or hangs is reported, and runs again without a furthe
   running.interrupt()
   is(await running.code, 130)
   match(running.problems.join('\n'), /exit code 3.*Waiting for the command.*killed after 6 s/s)
+})
+
+test('an edited or deleted file is repaired without any change of a key, and the command runs', async ({
+  nodes,
+  client,
+}) => {
+  const folder = temporaryFolder('follow')
+  const [files, log] = [join(folder, 'files'), join(folder, 'log')]
+  await putAll(client, { 'repair/a': '1', 'repair/b': '2' })
+  const exec = `echo $(cat ${files}/*) >> ${log}`
+  const running = start(['kv', 'follow', 'repair/', '--to', files, '--exec', exec, '--url', nodes.url(2)])
+  const shows = (runs: string) => waitUntil(() => existsSync(log) && readFileSync(log, 'utf8') === runs)
+  await shows('12\n')
+  writeFileSync(join(files, 'a'), 'x')
+  rmSync(join(files, 'b'))
+  await shows('12\n12\n')
+  running.interrupt()
+  await running.code
+  equal([readFileSync(log, 'utf8'), running.out], ['12\n12\n', ['Updated 2 files', 'Updated 2 files']])
 })
 
 test.run()

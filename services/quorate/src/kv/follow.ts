@@ -51,11 +51,13 @@ export function followCommand(group: Command, io: Io): void {
 const retryMs = 1_000
 /** The pause doubles with each further failure of the command, up to this. */
 const retryMsMax = 60_000
+/** Pause between two searches for edited and deleted files, in milliseconds. */
+const repairMs = 5_000
 
 /**
  * Yields the values of all keys by their paths, and again after each transaction. Transactions that arrive while the
  * caller is busy are joined, so it never falls behind. The map continues to change, so read it immediately.
- * Also yields them when a failed command is due again.
+ * Also yields them when a failed command is due again, or else after `repairMs`.
  */
 async function* followValues(
   client: StoreClient,
@@ -86,7 +88,7 @@ async function* followValues(
       hasNews = false
       yield values
     } else {
-      const timer = hook?.retryMs ? setTimeout(take, hook.retryMs, { differences: [] }) : undefined
+      const timer = setTimeout(take, hook?.retryMs ?? repairMs, { differences: [] })
       await once(news, 'news', { signal: io.signal }).finally(() => clearTimeout(timer))
     }
   }

@@ -5,6 +5,7 @@ import {
   readdirSync,
   readFileSync,
   renameSync,
+  rmSync,
   statSync,
   symlinkSync,
   writeFileSync,
@@ -133,6 +134,23 @@ rootTest("an ordinary user keeps a file's owner and group, or else leaves the fi
     const { uid, gid } = statSync(join(root, name))
     equal([uid, gid, readFileSync(join(root, name), 'utf8')], [...ids, name === 'own' ? 'new' : 'old'])
   }
+})
+
+test('an update with the same values repairs edited and deleted files, also if the whole folder is gone', () => {
+  const { root, update, list } = open()
+  const values = { a: '1', 'b/c': '2' }
+  for (const damage of [
+    () => writeFileSync(join(root, 'a'), 'x'),
+    () => rmSync(join(root, 'b/c')),
+    () => rmSync(root, { recursive: true }),
+  ]) {
+    update(values)
+    damage()
+    update(values)
+    equal([list(), readFileSync(join(root, 'a'), 'utf8')], [['a', 'b', 'b/c'], '1'])
+  }
+  update({})
+  equal(list(), [])
 })
 
 test.run()

@@ -22,12 +22,16 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
 import { CliError } from '@quorate/server/command-line'
 
 const ownFolder = '.quorate'
 
 /** Longest name of a file, in bytes. */
 const nameBytesMax = 255
+
+/** Resolution of the timestamps of the coarsest file systems, in milliseconds. */
+const timestampMs = 2_000
 
 interface Manifest {
   readonly prefix: string
@@ -41,8 +45,8 @@ export class Mirror {
   readonly #manifestPath: string
   readonly #staging: string
   #manifest: Manifest
-  /** The values that were written or found, so that unchanged files are not read again. */
-  #equal = new Map<string, string | Uint8Array>()
+  /** The files that were found to equal their values, so that they are not read again while both stay the same. */
+  readonly #equal = new Map<string, { readonly value: string | Uint8Array; readonly stamp: string }>()
 
   /** @throws {CliError} the folder follows another prefix */
   constructor(root: string, prefix: string) {
@@ -50,9 +54,7 @@ export class Mirror {
     this.#root = root
     this.#manifestPath = join(own, 'files.json')
     this.#staging = join(own, 'new')
-    mkdirSync(root, { recursive: true })
-    if (look(own) === undefined) mkdirSync(own, 0o700)
-    if (!look(own)?.isDirectory()) throw new CliError(1, `${own} must be a folder. Delete it`)
+    this.#ensureFolders()
     this.#manifest = existsSync(this.#manifestPath)
       ? JSON.parse(readFileSync(this.#manifestPath, 'utf8'))
       : { prefix, files: [], isUnsettled: false }
@@ -73,7 +75,8 @@ export class Mirror {
   }
 
   /**
-   * Makes the files equal to `values`. First writes all new contents, so that a full disk changes no file.
+   * Makes the files equal to `values`, also if somebody has edited or deleted them. First writes all
+   * new contents, so that a full disk changes no file.
    *
    * @param values by their path within the folder
    * @returns the number of changed files, and the reason for each path that cannot be a file
@@ -86,11 +89,11 @@ export class Mirror {
     const wanted = new Map([...values].filter(([path]) => !rejections.has(path)))
     const obsolete = this.#manifest.files.filter((path) => !wanted.has(path))
     const leaving = new Set(obsolete)
+    this.#ensureFolders()
     rmSync(this.#staging, { recursive: true, force: true })
     mkdirSync(this.#staging)
     const staged = new Map<string, string>()
     for (const [path, value] of wanted) {
-      if (this.#equal.get(path) === value) continue
       const obstacle = this.#findObstacle(path, leaving) ?? this.#stage(path, value, staged)
       if (obstacle !== null) rejections.set(path, obstacle)
     }
@@ -107,9 +110,28 @@ export class Mirror {
       // This replaces a symbolic link, and does not follow it.
       renameSync(source, join(this.#root, path))
     }
-    this.#save({ files })
-    this.#equal = wanted
+    if (!isDeepStrictEqual(files, this.#manifest.files) || !existsSync(this.#manifestPath))
+      this.#save({ files })
+    for (const path of obsolete) this.#equal.delete(path)
     return { changed, rejections }
+  }
+
+  #ensureFolders(): void {
+    const own = dirname(this.#staging)
+    mkdirSync(this.#root, { recursive: true })
+    if (look(own) === undefined) mkdirSync(own, 0o700)
+    if (!look(own)?.isDirectory()) throw new CliError(1, `${own} must be a folder. Delete it`)
+  }
+
+  #hasValue(path: string, { ino, size, ctimeMs }: Stats, value: string | Uint8Array): boolean {
+    const stamp = `${ino} ${size} ${ctimeMs}`
+    const known = this.#equal.get(path)
+    if (known?.value === value && known.stamp === stamp) return true
+    if (size !== Buffer.byteLength(value) || !Buffer.from(value).equals(readFileSync(join(this.#root, path))))
+      return false
+    // Timestamps are coarse, so a file that has just changed can change again without a new one.
+    if (Date.now() - ctimeMs > timestampMs) this.#equal.set(path, { value, stamp })
+    return true
   }
 
   /** Returns why no file can be written at this path once the files in `leaving` are gone; `null` if it can. */
@@ -138,11 +160,10 @@ export class Mirror {
   #stage(path: string, value: string | Uint8Array, staged: Map<string, string>): string | null {
     const found = this.#find(path)
     const old = found?.isFile() ? found : undefined
-    const bytes = Buffer.from(value)
     const source = join(this.#staging, `${staged.size}`)
     try {
-      if (old?.size === bytes.length && bytes.equals(readFileSync(join(this.#root, path)))) return null
-      writeDurably(source, bytes, old)
+      if (old !== undefined && this.#hasValue(path, old, value)) return null
+      writeDurably(source, value, old)
     } catch (error) {
       const { code } = error as NodeJS.ErrnoException
       if (old === undefined || (code !== 'EPERM' && code !== 'EACCES')) throw error
