@@ -23,6 +23,10 @@ done <<'end'
 f8f4002438e568f329276dc1010b1a474d83d25f5bfd87d9a71520324c9139a7 golang-etcd-server-dev_3.5.16-4_all.deb
 end
 
+# The documentation's commands must also work with Debian 12's etcdctl.
+(cd "$work" && apt-get download --quiet etcd-client/bookworm)
+dpkg --extract "$work"/etcd-client_*.deb $peers/etcd-3.4
+
 DEBIAN_FRONTEND=noninteractive apt-get install --yes --quiet --no-install-recommends \
   patroni postgresql python3-etcd python3-idna python3-etcd3 python3-etcd3gw
 

@@ -2,7 +2,8 @@
 
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { join } from 'node:path'
+import { readFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import { DevGroup } from '@quorate/server'
 import { openOperatorSocket } from '@quorate/server/internal'
 import { type Services, service } from 'quorate'
@@ -13,7 +14,7 @@ import { findMissing, peers } from '../support/peers.ts'
 import { hangLimitMs, waitUntil } from '../support/wait-until.ts'
 
 const tests = suite('etcdctl')
-const missing = findMissing('etcdctl', 'etcdutl')
+const missing = findMissing('etcdctl', 'oldEtcdctl', 'etcdutl')
 if (missing !== null) console.log(`"etcdctl" is skipped. ${missing}`)
 const test = missing === null ? tests : tests.skip
 
@@ -122,16 +123,25 @@ test('members, status, health, hashes, alarms and defragmentation', async () => 
   match(await etcdctl('user list'), /Unimplemented.*"quorate token"/)
 })
 
-test('root needs no token at the socket, and can save a snapshot', async () => {
-  const [socket, file] = [join(folder, 'socket'), join(folder, 'snapshot.db')]
-  await using _ = await openOperatorSocket(group.node(1).app, socket)
-  match(
-    await etcdctl(`snapshot save ${file}`, '', { ETCDCTL_ENDPOINTS: `unix://${socket}`, ETCDCTL_USER: '' }),
-    /^Snapshot saved/,
-  )
-  const { revision } = JSON.parse(await run(peers.etcdutl, ['snapshot', 'status', '-w', 'json', file]))
-  is(revision, group.node(1).replica.part('store').state.revision)
-})
+/** Returns the first example of a page that uses the socket, for a socket in `folder`. */
+function readExample(page: string): string {
+  const text = readFileSync(new URL(`../../${page}`, import.meta.url), 'utf8')
+  const [, example = 'false'] = /```sh\n([^`]*unix:[^`]*)```/.exec(text) ?? []
+  return example.replaceAll('/run/quorate', folder).replace(/^quorate .*/m, '')
+}
+
+for (const program of ['etcdctl', 'oldEtcdctl'] as const)
+  test(`root needs no token at the socket: the pages' examples work with ${program}`, async () => {
+    await using _ = await openOperatorSocket(group.node(1).app, join(folder, 'operator'))
+    const home = temporaryFolder('home')
+    const PATH = `${dirname(peers[program])}:${process.env['PATH']}`
+    const more = { PATH, HOME: home, ETCDCTL_ENDPOINTS: undefined, ETCDCTL_USER: undefined }
+    const runExample = (page: string) => run('sh', ['-ec', `cd; ${readExample(page)}`], '', more)
+    is(await runExample('services/store/etcd.md'), 'OK')
+    match(await runExample('docs/move-from-etcd.md'), /^Snapshot saved/)
+    const status = await run(peers.etcdutl, ['snapshot', 'status', '-w', 'json', join(home, 'store.db')])
+    is(JSON.parse(status).revision, group.node(1).replica.part('store').state.revision)
+  })
 
 test('a wrong password, no user and a foreign prefix are refused', async () => {
   await group.createToken('ann', { role: 'client', prefixes: { keys: ['ann/'] }, token: 'hers' })

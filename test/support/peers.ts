@@ -8,6 +8,8 @@ export const peers = {
   etcd: `${folder}/etcd/usr/bin/etcd`,
   etcdctl: `${folder}/etcd/usr/bin/etcdctl`,
   etcdutl: `${folder}/etcd/usr/bin/etcdutl`,
+  /** Debian 12's own version, 3.4. */
+  oldEtcdctl: `${folder}/etcd-3.4/usr/bin/etcdctl`,
   /** The folder of etcd's sources, with its .proto files. */
   etcdSources: `${folder}/etcd/usr/share/gocode/src/go.etcd.io/etcd`,
   apiserver: `${folder}/kubernetes/bin/kube-apiserver`,
