@@ -102,8 +102,11 @@ test('a backup goes through pipes to a new cluster with other node ids, which ru
   await mountDisk(1)
   host(1).write(`${home}/backup.txt`, backup)
   await host(1).run('base64 -d backup.txt | gunzip | tee quorate.backup | quorate restore - /tmp/trial')
+  const readConf = async () => (await host(1).exec('cat /etc/corosync/corosync.conf')).stdout
+  const conf = await readConf()
   const empty = await host(1).exec('quorate cluster init --from-backup - < /dev/null')
   ok(empty.code !== 0, empty.stdout)
+  is(await readConf(), conf)
   await runCase('disaster')
   for (const id of [2, 3]) await host(id).run(await invite(1))
   is(await greeting(3), 'hello')

@@ -6,6 +6,7 @@ import { chownSync, existsSync, readFileSync } from 'node:fs'
 import { get } from 'node:https'
 import { type NodeReport, ServiceError, type Status } from '@quorate/client'
 import { longWaitMs, pause, resultOf } from '@quorate/client/base'
+import type { Stored } from '@quorate/core/ports'
 import { editNodeList, leaveCluster } from '@quorate/privileged'
 import type { Io } from '@quorate/server/command-line'
 import { CliError, plain } from '@quorate/server/command-line'
@@ -79,8 +80,13 @@ export interface InitOptions {
   readonly backup: string | undefined
 }
 
-export async function init({ addresses: given, tokenMs, backup }: InitOptions, io: Io): Promise<Outcome> {
+export async function init(
+  { addresses: given, tokenMs, backup: file }: InitOptions,
+  io: Io,
+): Promise<Outcome> {
   await checkHost()
+  // A missing or damaged backup must leave the host as it is.
+  await using backup = file === undefined ? file : await (await loadStorageActions()).readBackup(file, io)
   let clusterId = readOwnClusterId()
   const lacksKey = !existsSync(hostPaths.key)
   if (clusterId === null) {
@@ -96,7 +102,7 @@ export async function init({ addresses: given, tokenMs, backup }: InitOptions, i
   else if (!lacksKey) io.problem('This host is part of a cluster already, and keeps its configuration')
   if (lacksKey && `${listValues(readFileSync(hostPaths.conf, 'utf8'), /name/)}` !== readHostName())
     throw new CliError(1, 'This host lacks the key of its cluster. Run "quorate cluster join" again')
-  if (backup !== undefined) await restoreFirstNode(backup, lacksKey, io)
+  if (backup !== undefined) await restoreFirstNode(backup.stored, lacksKey, io)
   if (lacksKey) replaceFile(hostPaths.key, randomBytes(256), 0o400)
   io.problem('Starting Corosync and Quorate ...')
   await whileWaiting(io, 'systemd', startUnits(clusterId, lacksKey))
@@ -107,13 +113,13 @@ export async function init({ addresses: given, tokenMs, backup }: InitOptions, i
 }
 
 /** Restores a backup as the only voter. The hosts that join then become voters as usual. */
-async function restoreFirstNode(backup: string, isNew: boolean, io: Io): Promise<void> {
+async function restoreFirstNode(backup: Stored, isNew: boolean, io: Io): Promise<void> {
   if (!isNew) throw new CliError(1, 'This host is part of a cluster already, so nothing was restored')
   const { storage } = hostPaths
   // Root restores only into its own directories. systemd gives this one back to the service.
   if (existsSync(storage)) chownSync(storage, 0, 0)
-  const { restoreFile } = await loadStorageActions()
-  await restoreFile(backup, storage, { nodeid: 1, voters: [1], policy: 'majority', group: 'quorate' }, io)
+  const { restoreStored } = await loadStorageActions()
+  await restoreStored(backup, storage, { nodeid: 1, voters: [1], policy: 'majority', group: 'quorate' }, io)
   io.problem('Restored the backup, with the policy majority. No jobs run until "quorate cluster resume"')
 }
 

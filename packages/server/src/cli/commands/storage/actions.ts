@@ -3,6 +3,7 @@
 
 import { resolve } from 'node:path'
 import { downloadBackup } from '@quorate/client'
+import type { Stored } from '@quorate/core/ports'
 import { checkUpgrade, endOf, type NewGroupOptions, stateAtEnd, upTo } from '@quorate/core/tools'
 import { encodeBackup, type LongWork, restore, writeBackup } from '@quorate/storage'
 import { checkBlocks, openBackup } from '@quorate/storage/internal'
@@ -108,42 +109,42 @@ export async function restoreBackup(
   { json, ...options }: NewGroupOptions & Pick<ReadOptions, 'json'>,
   io: Io,
 ): Promise<void> {
-  const found = await restoreFile(file, dir, options, io)
+  await using backup = await readBackup(file, io)
+  const found = await restoreStored(backup.stored, dir, options, io)
   await io.out(json ? JSON.stringify(found) : restoreText(found))
 }
 
-/** Creates a data directory from a backup. By default, the node and the voters are those of this host's corosync.conf. */
-export async function restoreFile(
+/** Opens a backup, and checks all of it. `-` is the standard input. */
+export async function readBackup(
   file: string,
+  io: Io,
+): Promise<{ readonly stored: Stored } & AsyncDisposable> {
+  const opened = await withProgress(io, 'read', (work) =>
+    openBackup(file === '-' ? file : resolve(file), work),
+  )
+  return { stored: opened.stored, [Symbol.asyncDispose]: () => opened.close() }
+}
+
+/** Creates a data directory from a backup. By default, the node and the voters are those of this host's corosync.conf. */
+export async function restoreStored(
+  stored: Stored,
   dir: string,
   given: NewGroupOptions,
   io: Io,
 ): Promise<RestoredStorage> {
-  const opened = await withProgress(io, 'read', (work) =>
-    openBackup(file === '-' ? file : resolve(file), work),
-  )
-  try {
-    const { stored } = opened
-    const path = resolve(dir)
-    const nodes = await readNodeList()
-    const nodeids = nodes.map(({ nodeid }) => nodeid)
-    const nodeid = given.nodeid ?? findOwnEntry(nodes)?.nodeid ?? stored.owner.nodeid
-    // The backup's `voters.max` applies once the group runs, and may then add further voters.
-    // With `votequorum`, none can be added later, so all nodes vote.
-    const { policy, nodeids: before } = stored.record.voters
-    const votersMax =
-      (given.policy ?? policy) === 'votequorum' ? nodeids.length : Math.max(defaultVotersMax, before.length)
-    const listed = nodeids.includes(nodeid)
-      ? [...new Set([nodeid, ...nodeids])].slice(0, votersMax)
-      : undefined
-    const options = { ...given, nodeid, voters: given.voters ?? listed }
-    const { owner, record } = await withProgress(io, 'written', (work) =>
-      restore(stored, path, options, work),
-    )
-    return { path, owner, voters: record.voters, group: record.group, index: endOf(stored).index }
-  } finally {
-    await opened.close()
-  }
+  const path = resolve(dir)
+  const nodes = await readNodeList()
+  const nodeids = nodes.map(({ nodeid }) => nodeid)
+  const nodeid = given.nodeid ?? findOwnEntry(nodes)?.nodeid ?? stored.owner.nodeid
+  // The backup's `voters.max` applies once the group runs, and may then add further voters.
+  // With `votequorum`, none can be added later, so all nodes vote.
+  const { policy, nodeids: before } = stored.record.voters
+  const votersMax =
+    (given.policy ?? policy) === 'votequorum' ? nodeids.length : Math.max(defaultVotersMax, before.length)
+  const listed = nodeids.includes(nodeid) ? [...new Set([nodeid, ...nodeids])].slice(0, votersMax) : undefined
+  const options = { ...given, nodeid, voters: given.voters ?? listed }
+  const { owner, record } = await withProgress(io, 'written', (work) => restore(stored, path, options, work))
+  return { path, owner, voters: record.voters, group: record.group, index: endOf(stored).index }
 }
 
 async function withSource(
