@@ -10,6 +10,7 @@ import type {
   JobInfo,
   JobSpec,
   JobsOperations,
+  QuotaUse,
   RunDetails,
   RunInfo,
   Schedule,
@@ -36,6 +37,9 @@ export type ScheduleOptions = Omit<InputOf<JobsOperations['queries']['schedule']
 export type RunEvent =
   | { readonly type: 'output'; readonly text: string; readonly missed: number }
   | { readonly type: 'end'; readonly run: RunInfo }
+
+/** A spec is stored as JSON. So a Date in its `input` becomes a string, and NaN is rejected. */
+const toStored = (spec: JobSpec): JobSpec => JSON.parse(encodeJson(spec) ?? 'null')
 
 /**
  * A client of the job service. All its methods can throw a `ServiceError`. If a node fails, the client sends a change
@@ -75,9 +79,17 @@ export class JobClient implements AsyncDisposable {
    *   or request, and the client has not proven who it is
    */
   async put(job: string, spec: JobSpec, { condition, paused }: PutJobOptions = {}): Promise<JobChange> {
-    // A spec is stored as JSON. So a Date in its `input` becomes a string, and NaN is rejected.
-    const json = JSON.parse(encodeJson(spec) ?? 'null')
-    return await this.#calls.submit('put', { job, spec: json, condition, paused })
+    return await this.#calls.submit('put', { job, spec: toStored(spec), condition, paused })
+  }
+
+  /**
+   * Makes those checks of `put` that do not depend on other jobs, and changes nothing. Without `spec`, it checks a
+   * deletion. Returns what the change means for each quota, so that the caller can add up several changes.
+   *
+   * @throws {ServiceError} as `put`
+   */
+  async checkChange(job: string, spec?: JobSpec): Promise<readonly QuotaUse[]> {
+    return await this.#calls.query('checkChange', { job, spec: spec && toStored(spec) })
   }
 
   /**

@@ -2,6 +2,7 @@
 
 import type { JobEvent, JobSpec } from '@quorate/client'
 import type { Context } from '@quorate/core'
+import { chainMax, chainOf, findChainProblem, type Links } from './chains.ts'
 import { lastLinesOf } from './output.ts'
 import { policyOf } from './policy.ts'
 import { reject } from './rejections.ts'
@@ -9,11 +10,6 @@ import { changeJob, type Draft, type Job, type JobCause, type ReadonlyJobsState,
 
 /** Any job, as the value of `after`. */
 const any = '*'
-
-/** Maximum number of jobs that run after the same job. One event can start all of them. */
-const dependentsMax = 100
-/** Longest chain of jobs that run after one another. `dependentsOf` walks through the whole chain at each event. */
-const chainMax = 100
 
 /** Events that the end of a run can cause. */
 export type EndEvent = 'success' | 'failure'
@@ -109,7 +105,7 @@ export function overdue(state: Draft, name: string, ctx: Context): void {
 function dependentsOf(state: Draft, { name, spec }: Job, event: JobEvent): Job[] {
   // If this job itself runs after `*`, directly or through other jobs, its events start no jobs with `after: '*'`.
   // Otherwise, two jobs with `after: '*'` would start each other for ever.
-  const chain = chainOf(state, spec)
+  const chain = chainOf(linksOf(state), spec.after)
   const isAlert = chain.at(-1) === any || chain.length === chainMax
   const dependents = [name, ...(isAlert ? [] : [any])].flatMap((after) => [
     ...state.jobs.where('after', after),
@@ -119,26 +115,13 @@ function dependentsOf(state: Draft, { name, spec }: Job, event: JobEvent): Job[]
     .filter((job) => job.name !== name && (job.spec.on ?? 'success') === event)
 }
 
-/**
- * @throws {Rejection} `cycle`: the job would run after itself; `full`: too many jobs run after the same one, or the chain
- *   is too long
- */
-export function checkAfter(state: Draft, name: string, spec: JobSpec): void {
-  if (spec.after === undefined) return
-  const chain = chainOf(state, spec)
-  const cycle = [name, ...chain.slice(0, chain.indexOf(name) + 1)]
-  if (cycle.length > 1) reject('cycle', `'${name}' would run after itself: ${cycle.join(' after ')}`)
-  // `chainOf` stops at this length, so it would not find a longer cycle.
-  if (chain.length === chainMax) reject('full', `${chainMax} jobs run after one another already`)
-  const others = [...state.jobs.where('after', spec.after, { limit: dependentsMax + 1 })]
-  if (others.filter(([other]) => other !== name).length >= dependentsMax)
-    reject('full', `${dependentsMax} jobs run after '${spec.after}' already`)
+/** @throws {Rejection} as `findChainProblem` says */
+export function checkAfter(state: Draft, name: string, { after }: JobSpec): void {
+  const problem = findChainProblem(linksOf(state), name, after)
+  if (problem !== null) reject(problem.code, problem.message)
 }
 
-/** Returns the names of all jobs before this one in its chain: `after`, the `after` of that job, and so on. */
-function chainOf({ jobs }: Draft, { after }: JobSpec): string[] {
-  const chain: string[] = []
-  for (let next = after; next !== undefined && chain.length < chainMax; next = jobs.get(next)?.spec.after)
-    chain.push(next)
-  return chain
-}
+const linksOf = ({ jobs }: Draft): Links => ({
+  afterOf: (name) => jobs.get(name)?.spec.after,
+  listDependents: (name, limit) => [...jobs.where('after', name, { limit })].map(([other]) => other),
+})

@@ -3,6 +3,7 @@
 import type { Condition, JobSpec } from '@quorate/client'
 import type { Context } from '@quorate/core'
 import { restartWaiting, stop } from './attempts.ts'
+import type { Config } from './config.ts'
 import {
   checkAfter,
   type StartAfter,
@@ -17,7 +18,7 @@ import { policyOf, whenDue } from './policy.ts'
 import { reject } from './rejections.ts'
 import { isFull, startJob, startNext } from './runs.ts'
 import { charge, roomOf } from './shares.ts'
-import { changeJob, type Draft, isOpen, type Job, saveRun } from './state.ts'
+import { changeJob, type Draft, isOpen, type Job, type ReadonlyJobsState, saveRun } from './state.ts'
 
 /** If the last due time is further in the future than this, a changed cron schedule does not wait for it. */
 const clockErrorMs = 3 * 3_600_000
@@ -56,25 +57,15 @@ function putSpec(state: Draft, input: PutInput, ctx: Context) {
   const spec = JSON.parse(json) as JobSpec
   const beforeJson = before === undefined ? '' : JSON.stringify(before.spec)
   if (json === beforeJson) return { revision: before?.revision as number, created: false, changed: false }
-  policyOf(spec)
-  checkLabels(labelsOf(spec))
+  checkSpec(state, name, spec)
   checkAfter(state, name, spec)
-  const { jobsMax, jobSizeMax, specSizeMax } = state.config
-  if (json.length > jobSizeMax)
-    reject(
-      'full',
-      `The specification of '${name}' has ${json.length} characters, but at most ${jobSizeMax} are allowed: move long values into a file that the job reads`,
-    )
-  const totalSize = state.specSize + json.length - beforeJson.length
-  if (
-    totalSize > Math.max(specSizeMax, state.specSize) ||
-    (before === undefined && state.jobs.size >= jobsMax)
-  )
-    reject(
-      'full',
-      `There is no room for '${name}': delete jobs that you do not need, or raise the settings jobsMax and specSizeMax`,
-    )
-  state.specSize = totalSize
+  for (const { setting, growth, room } of measureChange(state, input))
+    if (growth > Math.max(0, room))
+      reject(
+        'full',
+        `There is no room for '${name}': delete jobs that you do not need, or raise the setting jobs.${setting}`,
+      )
+  state.specSize += json.length - beforeJson.length
   state.revision += 1
   const isRescheduled = before === undefined || scheduleOf(before.spec) !== scheduleOf(spec)
   const job: Job = {
@@ -107,15 +98,52 @@ function putSpec(state: Draft, input: PutInput, ctx: Context) {
   return { revision: job.revision, created: before === undefined, changed: true }
 }
 
-/** Adds a job to its account, or subtracts it. @throws {Rejection} `full` */
-function chargeJob(state: Draft, { account, spec }: Job, sign: 1 | -1): void {
-  charge(state, account, 'jobs', sign)
-  charge(state, account, 'specSize', sign * JSON.stringify(spec).length)
-  if (sign === 1 && Math.min(roomOf(state, account, 'jobs'), roomOf(state, account, 'specSize')) < 0)
+/** Makes the checks that do not depend on other jobs. @throws {Rejection} `invalid`, `full` */
+export function checkSpec({ config: { jobSizeMax } }: ReadonlyJobsState, name: string, spec: JobSpec): void {
+  policyOf(spec)
+  checkLabels(labelsOf(spec))
+  if (sizeOf(spec) > jobSizeMax)
     reject(
       'full',
-      `'${account}' may have at most ${state.config.jobsPerClientMax} jobs, with ${state.config.specSizePerClientMax} characters in total: delete some of its jobs first`,
+      `The specification of '${name}' has ${sizeOf(spec)} characters, but at most ${jobSizeMax} are allowed: move long values into a file that the job reads`,
     )
+}
+
+const sizeOf = (spec: JobSpec | undefined): number => JSON.stringify(spec)?.length ?? 0
+
+/**
+ * Returns for each quota how much a change adds, and how much is left before it. Both can be negative.
+ *
+ * @param input without `spec`, the change deletes the job
+ */
+export function measureChange(
+  state: ReadonlyJobsState,
+  input: StartInput & { readonly spec?: JobSpec | undefined },
+): { setting: keyof Config; growth: number; room: number }[] {
+  const { jobs, config, specSize } = state
+  const account = accountOf(input)
+  const before = jobs.get(input.name)
+  const compareWith = (old: JobSpec | undefined) => ({
+    jobs: Number(input.spec !== undefined) - Number(old !== undefined),
+    specSize: sizeOf(input.spec) - sizeOf(old),
+  })
+  const all = compareWith(before?.spec)
+  const own = compareWith(before?.account === account ? before.spec : undefined)
+  return [
+    { setting: 'jobsMax', growth: all.jobs, room: config.jobsMax - jobs.size },
+    { setting: 'specSizeMax', growth: all.specSize, room: config.specSizeMax - specSize },
+    ...(account === null ? [] : (['jobs', 'specSize'] as const)).map((field) => ({
+      setting: `${field}PerClientMax` as const,
+      growth: own[field],
+      room: roomOf(state, account, field),
+    })),
+  ]
+}
+
+/** Adds a job to its account, or subtracts it. */
+function chargeJob(state: Draft, { account, spec }: Job, sign: 1 | -1): void {
+  charge(state, account, 'jobs', sign)
+  charge(state, account, 'specSize', sign * sizeOf(spec))
 }
 
 /** The meaning of a schedule. Writing `1h` as `60m` must neither restart an interval nor repeat a run. */

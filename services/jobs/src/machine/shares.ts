@@ -1,7 +1,7 @@
 // The shares of clients. A job counts to the account of the client that has put it last. A run counts to the client
 // that has started it by hand, or else to the account of its job. Clients without a share have no account.
 
-import type { Draft, Usage } from './state.ts'
+import type { Draft, ReadonlyJobsState, Usage } from './state.ts'
 
 const nothing: Usage = { jobs: 0, specSize: 0, openRuns: 0, endedRuns: 0, outputSize: 0 }
 
@@ -20,7 +20,11 @@ export function charge(
 }
 
 /** Returns how much more an account may use. The result is negative if it uses too much. */
-export const roomOf = ({ accounts, config }: Draft, account: string | null, field: keyof Usage): number =>
+export const roomOf = (
+  { accounts, config }: ReadonlyJobsState,
+  account: string | null,
+  field: keyof Usage,
+): number =>
   account === null
     ? Number.POSITIVE_INFINITY
     : config[`${field}PerClientMax`] - (accounts.get(account) ?? nothing)[field]

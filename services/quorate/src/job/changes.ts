@@ -1,8 +1,8 @@
 // The changes that `quorate job apply` makes.
 
 import { isDeepStrictEqual } from 'node:util'
-import { type JobClient, type JobInfo, type JobSpec, ServiceError } from '@quorate/client'
-import { previewTimes } from '@quorate/jobs/spec'
+import { type JobClient, type JobInfo, type JobSpec, type QuotaUse, ServiceError } from '@quorate/client'
+import { findChainProblem, type Links, previewTimes } from '@quorate/jobs/spec'
 import type { Io } from '@quorate/server/command-line'
 import { CliError, plain } from '@quorate/server/command-line'
 import { structuredPatch } from 'diff'
@@ -65,39 +65,107 @@ export function differenceOf({ job, before, spec }: Change): string {
   return [...hunks.flatMap(({ lines }) => lines.map(plain)), ...comments].join('\n')
 }
 
+/** Requests that are open concurrently. */
+const concurrencyMax = 16
+
+/** Returns the changes in the steps in which they are made. Jobs with `after` come last, one by one: see `inOrder`. */
+const toSteps = (changes: readonly Change[]): (readonly Change[])[] => [
+  changes.filter(({ spec }) => spec !== undefined && spec.after === undefined),
+  changes.filter(({ spec }) => spec === undefined),
+  ...changes.filter(({ spec }) => spec?.after !== undefined).map((change) => [change]),
+]
+
+/** Calls `act` for several changes at a time. After a failure, it starts no more, and throws the first change's error. */
+async function forEachChange(
+  changes: readonly Change[],
+  act: (change: Change) => Promise<void>,
+): Promise<void> {
+  const left = changes.entries()
+  const errors = new Map<number, unknown>()
+  const work = async (): Promise<void> => {
+    for (const [place, change] of left) {
+      if (errors.size > 0) return
+      await act(change).catch((error) => errors.set(place, error))
+    }
+  }
+  await Promise.all(Array.from({ length: concurrencyMax }, work))
+  if (errors.size > 0) throw errors.get(Math.min(...errors.keys()))
+}
+
 /**
- * Makes the changes, several at a time. Jobs with `after` are changed last, one by one: see `inOrder`.
+ * Checks that the service would accept each change after those before it. Changes nothing.
  *
- * @throws the error of a change that failed. Changes that had not started are not made
+ * @throws {CliError} it would reject one
  */
+export async function checkChanges(
+  client: JobClient,
+  present: readonly JobInfo[],
+  changes: readonly Change[],
+): Promise<void> {
+  const reject = (job: string, problem: string): never => {
+    throw new CliError(1, plain(`Nothing was changed, because the change of '${job}' would fail. ${problem}`))
+  }
+  const uses = new Map<string, readonly QuotaUse[]>()
+  await forEachChange(changes, async ({ job, spec }) => {
+    try {
+      uses.set(job, await client.checkChange(job, spec && withoutPaused(spec)))
+    } catch (error) {
+      if (!(error instanceof ServiceError) || error.code === 'unavailable') throw error
+      reject(job, error.message)
+    }
+  })
+  const links = new PlannedLinks()
+  for (const { name, spec } of present) links.set(name, spec.after)
+  const added = new Map<string, number>()
+  for (const { job, spec } of toSteps(changes).flat()) {
+    const problem = findChainProblem(links, job, spec?.after)
+    if (problem !== null) reject(job, problem.message)
+    links.set(job, spec?.after)
+    for (const { setting, growth, room } of uses.get(job) ?? []) {
+      const sum = (added.get(setting) ?? 0) + growth
+      if (growth > 0 && sum > room)
+        reject(job, `There is no room. First delete jobs, or raise the setting jobs.${setting}`)
+      added.set(setting, sum)
+    }
+  }
+}
+
+/** The `after` of all jobs, as it will be after some of the changes. */
+class PlannedLinks implements Links {
+  readonly #afters = new Map<string, string | undefined>()
+  readonly #dependents = new Map<string | undefined, Set<string>>()
+
+  set(name: string, after: string | undefined): void {
+    this.#dependents.get(this.afterOf(name))?.delete(name)
+    this.#afters.set(name, after)
+    this.#dependents.set(after, (this.#dependents.get(after) ?? new Set<string>()).add(name))
+  }
+
+  afterOf(name: string): string | undefined {
+    return this.#afters.get(name)
+  }
+
+  listDependents(name: string): string[] {
+    return [...(this.#dependents.get(name) ?? [])]
+  }
+}
+
+const withoutPaused = ({ paused: _, ...spec }: FileJob): JobSpec => spec
+
+/** @throws the error of a change that failed. Changes that had not started are not made */
 export async function makeChanges(
   client: JobClient,
   changes: readonly Change[],
   { progress, problem }: Io,
 ): Promise<void> {
   let count = 0
-  const makeAll = async (left: Change[], concurrency: number): Promise<void> => {
-    const work = async (): Promise<void> => {
-      try {
-        for (let change = left.shift(); change !== undefined; change = left.shift()) {
-          await make(client, change)
-          count += 1
-          progress?.(`${count} of ${changes.length}`)
-        }
-      } finally {
-        left.length = 0 // After a failure, nothing more is sent.
-      }
-    }
-    const ended = await Promise.allSettled(Array.from({ length: concurrency }, work))
-    for (const each of ended) if (each.status === 'rejected') throw each.reason
-  }
-  const isDependent = ({ spec }: Change): boolean => spec?.after !== undefined
   try {
-    await makeAll(
-      changes.filter((change) => !isDependent(change)),
-      16,
-    )
-    await makeAll(changes.filter(isDependent), 1)
+    for (const step of toSteps(changes))
+      await forEachChange(step, async (change) => {
+        await make(client, change)
+        count += 1
+        progress?.(`${count} of ${changes.length}`)
+      })
   } finally {
     progress?.('')
     if (count < changes.length) problem(`Only ${count} of ${changes.length} changes were confirmed`)
@@ -109,10 +177,7 @@ async function make(client: JobClient, { job, before, spec }: Change): Promise<v
   const condition = before?.revision ?? 'absent'
   try {
     if (spec === undefined) await client.delete(job, { condition })
-    else {
-      const { paused, ...fields } = spec
-      await client.put(job, fields, { condition, paused })
-    }
+    else await client.put(job, withoutPaused(spec), { condition, paused: spec.paused })
   } catch (error) {
     if (!(error instanceof ServiceError && error.code === 'revision-mismatch')) throw error
     throw new CliError(4, `Somebody else has just changed '${job}'. Apply the file again`)

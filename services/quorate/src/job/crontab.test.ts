@@ -192,4 +192,30 @@ HOME_PAGE=https://example.org:8443/a@b
   equal(findSecrets(crontab), ['PGPASSWORD', 'api_key', 'DATABASE', 'MYSQL_PWD'])
 })
 
+test('a line that disables itself gets a warning, also as a comment above its job', () => {
+  const warn = (command: string): string[] => {
+    const warnings: string[] = []
+    const { text, jobs } = translate(`0 2 * * * ${command}\n`, { warn: (line) => warnings.push(line) })
+    is(Object.keys(jobs).length, 1)
+    for (const warning of warnings) match(text, `# ${warning}\n`)
+    return warnings
+  }
+  // From Debian 12's e2fsprogs, anacron, certbot, ntpsec, sysstat and /etc/crontab, and then two other spellings.
+  for (const command of [
+    'test -e /run/systemd/system || SERVICE_MODE=1 /sbin/e2scrub_all -A -r',
+    '[ -x /etc/init.d/anacron ] && if [ ! -d /run/systemd/system ]; then /usr/sbin/invoke-rc.d anacron start; fi',
+    String.raw`test -x /usr/bin/certbot -a \! -d /run/systemd/system && certbot -q renew`,
+    'if [ ! -d /run/systemd/system ] && [ -x /usr/libexec/ntpsec/rotate-stats ] ; then rotate-stats ; fi',
+    'command -v debian-sa1 > /dev/null && debian-sa1 1 1',
+    'cd / && run-parts --report /etc/cron.hourly',
+    '[ -d "/run/systemd/system/" ] || work',
+    '[ -d /run/systemd/system ] && exit 0; work',
+  ])
+    match(warn(command).join(), /systemd/, command)
+  const daily = warn('test -x /usr/sbin/anacron || { cd / && run-parts --report /etc/cron.daily; }')
+  match(daily.join(), /anacron.*systemd/)
+  for (const command of ['systemctl reload nginx', '[ -d /run/systemd/system ] && systemctl reload nginx'])
+    equal(warn(command), [], command)
+})
+
 test.run()

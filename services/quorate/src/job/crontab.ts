@@ -15,6 +15,8 @@ export interface CrontabOptions {
   readonly timeZone: string
   /** Path of the crontab. */
   readonly file?: string
+  /** Receives the warnings about jobs that would do nothing. They also become comments. */
+  readonly warn?: (warning: string) => void
 }
 
 const assignment = /^([A-Za-z_]\w*)\s*=\s*(.*)$/
@@ -26,7 +28,7 @@ const assignment = /^([A-Za-z_]\w*)\s*=\s*(.*)$/
  */
 export function translateCrontab(
   crontab: string,
-  { hasUsers, user, timeZone, file = '-' }: CrontabOptions,
+  { hasUsers, user, timeZone, file = '-', warn }: CrontabOptions,
   names: Set<string> = new Set(),
 ): string {
   const userField = hasUsers ? String.raw`(?<user>\S+)\s+` : ''
@@ -54,7 +56,12 @@ export function translateCrontab(
     const spec = specOf({ user, ...fields }, variables)
     const { error } = jobSpec.safeParse(spec)
     if (error !== undefined) return `# ${line}: not translated, because ${problemsOf(error).join('; ')}`
-    return yamlOf({ [newName(findPackage(file) ?? findProgram(fields.command), names)]: spec })
+    const name = newName(findPackage(file) ?? findProgram(fields.command), names)
+    const warnings = guards
+      .filter(({ pattern }) => pattern.test(fields.command))
+      .map(({ effect }) => `The job '${name}' ${effect}`)
+    for (const warning of warnings) warn?.(warning)
+    return warnings.map((warning) => `# ${warning}\n`).join('') + yamlOf({ [name]: spec })
   }
 
   const lines = crontab.split('\n').map((line) => translate(line.trim()))
@@ -66,6 +73,26 @@ export function translateCrontab(
     .replaceAll(/\n{3,}/g, '\n\n')
     .trim()}\n`
 }
+
+/** The ways in which Debian's crontabs leave their work to another scheduler. Such a job succeeds, and does nothing. */
+const guards = [
+  {
+    pattern: /-x +["']?\/usr\/sbin\/anacron["']?[ \]]*\|\|/,
+    effect: 'does nothing on a host with anacron. Leave the job out, or remove this test and anacron',
+  },
+  {
+    // systemd creates this directory when it boots the host: see sd_booted(3).
+    pattern:
+      /! +(?:(?:test|\[+) +)?-[de] +["']?\/run\/systemd\b|-[de] +["']?\/run\/systemd\b[\w/"' \]]*(?:\|\||(?:&&|; *then) +exit\b)/,
+    effect:
+      'does nothing under systemd, where a timer usually does its work. Leave the job out, or remove the test of /run/systemd/system and disable the timer',
+  },
+  {
+    pattern: /\bdebian-sa1\b|\brun-parts\b.* \/etc\/cron\.\w+ly\b/,
+    effect:
+      'runs scripts that may do nothing under systemd, where timers do their work. Search them for /run/systemd/system',
+  },
+]
 
 const secretName = /PASS(WORD|WD|PHRASE)?(_|$)|(_|SQL)PWD$|SECRET|TOKEN|CREDENTIAL|(^|_|API)KEY(_|$)/i
 const urlWithPassword = /:\/\/[^\s/:@]*:[^\s/@]+@/

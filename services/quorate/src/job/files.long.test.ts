@@ -181,6 +181,13 @@ test('import warns about a password, without repeating it', async () => {
   match(problems[0] ?? '', /^PGPASSWORD looks like a password(?!.*hunter2).*envFiles/)
 })
 
+test('import warns about a line that does nothing under systemd', async () => {
+  const input = '0 2 * * * test -e /run/systemd/system || scrub\n0 3 * * * backup\n'
+  const { code, problems } = start(['job', 'import', 'crontab', '-'], { input })
+  equal([await code, problems.length], [0, 1])
+  match(problems[0] ?? '', /^The job 'scrub' .*systemd/)
+})
+
 test('a file exports, sets and keeps the paused state', async () => {
   const show = async (): Promise<string> => (await finish('job', 'export', 'nap')).out.join('\n')
   await apply('nap: { command: sleep, paused: true }', '--yes')

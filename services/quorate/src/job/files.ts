@@ -9,7 +9,7 @@ import type { Io } from '@quorate/server/command-line'
 import { Argument, CliError, type Command, plain, UsageError } from '@quorate/server/command-line'
 import { collect, withClient } from '../connection.ts'
 import { decodeText, describeFile, readFileOrInput } from '../text.ts'
-import { changesTo, differenceOf, makeChanges } from './changes.ts'
+import { changesTo, checkChanges, differenceOf, makeChanges } from './changes.ts'
 import {
   findSecrets,
   isSystemCrontab,
@@ -56,7 +56,7 @@ export function exportAndApply(group: Command, io: Io): void {
     .description('create and change jobs to match a file, after showing the differences')
     .argument('<file>', 'YAML or JSON; - is the standard input')
     .option('--prune', 'delete all jobs that are not in the file, which must have at least one')
-    .option('--dry-run', 'only show the differences')
+    .option('--dry-run', 'only show the differences, and check that the service would accept them')
     .option('-y, --yes', 'do not ask')
     .addHelpText('after', fileNotes)
     .action(async (file, { prune = false, dryRun, yes }, self) => {
@@ -68,9 +68,11 @@ export function exportAndApply(group: Command, io: Io): void {
           `${describeFile(file)} has no jobs, so --prune would delete all. Nothing was changed. To delete the last jobs, use quorate job delete`,
         )
       await withClient(JobClient, self, io, async (client) => {
-        const changes = changesTo(await collect(client.list()), jobs, prune)
+        const before = await collect(client.list())
+        const changes = changesTo(before, jobs, prune)
         for (const change of changes) await io.out(differenceOf(change))
         if (changes.length === 0) return io.out('All jobs in the file are up to date')
+        await checkChanges(client, before, changes)
         if (dryRun) return
         if (!yes && !io.isStdinTerminal)
           throw new UsageError('Add --yes to make these changes without a question.')
@@ -114,7 +116,10 @@ export function importCommand(group: Command, io: Io): void {
                 'If so, add --system. Otherwise, add --user with the name of the user whose crontab it is.',
             )
           const heading = file === given ? '' : `# From ${plain(file)}\n`
-          parts.push(heading + translateCrontab(crontab, { hasUsers: system, user, timeZone, file }, names))
+          parts.push(
+            heading +
+              translateCrontab(crontab, { hasUsers: system, user, timeZone, file, warn: io.problem }, names),
+          )
           for (const name of findSecrets(crontab))
             io.problem(
               `${name} looks like a password, and every reader of the jobs would see it. Put its value into a file on the nodes, and name that file in envFiles`,

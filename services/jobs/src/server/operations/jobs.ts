@@ -6,6 +6,7 @@ import { type Identity, pageFields, pageOf, RequestError, Scope } from '@quorate
 import { checkUnrestricted, condition, hasShare, strict } from '@quorate/server/internal'
 import { z } from 'zod'
 import { jobName, jobSpec } from '../../machine/job-spec.ts'
+import { checkSpec, measureChange } from '../../machine/jobs.ts'
 import { define } from '../define.ts'
 import { detailsOf, infoOf, isIn } from '../job-info.ts'
 import { jobDetails, jobInfo, jobState, searchText } from '../schemas.ts'
@@ -138,6 +139,30 @@ export const jobQueries = {
         if (job === undefined) throw new RequestError(404, 'not-found', `There is no job '${name}'`)
         return detailsOf(call.node, job)
       }),
+  }),
+
+  checkChange: define.query({
+    summary: 'Makes those checks of put or delete that do not depend on other jobs, and measures the change',
+    role: 'operator',
+    names,
+    input: strict({ job: jobName, spec: jobSpec.optional().describe('Default: the job would be deleted') }),
+    result: z.array(
+      z
+        .object({
+          setting: z.string().describe('Name of the quota, such as `jobsMax`'),
+          growth: z.number().describe('How much the change would add. Negative if it would make room'),
+          room: z.number().describe('How much is left now. Negative if the quota is exceeded'),
+        })
+        .meta({ title: 'QuotaUse', description: 'What the change of a job means for one quota' }),
+    ),
+    run({ job: name, spec }, call) {
+      const { identity } = call
+      if (spec !== undefined) checkReach(identity, spec)
+      return call.read((state) => {
+        if (spec !== undefined) checkSpec(state, name, spec)
+        return measureChange(state, { name, spec, by: identity.name, hasShare: hasShare(identity) })
+      })
+    },
   }),
 }
 
