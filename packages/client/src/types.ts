@@ -345,12 +345,16 @@ export interface StoreOperations {
       readonly expiresAtMs: number | null
     }
     /** Deletes a key. */
-    delete(input: { readonly key: string; readonly condition?: Condition | undefined }): {
+    delete(input: {
+      readonly key: string
+      readonly condition?: Condition | undefined
+      readonly dryRun?: boolean | undefined
+    }): {
       /** Revision that the key had. */
       readonly revision: number
     }
     /** Sets the values of several keys, in one transaction. */
-    putAll(input: { readonly keys: readonly KeyContent[] }): {
+    putAll(input: { readonly keys: readonly KeyContent[]; readonly dryRun?: boolean | undefined }): {
       /** Revision of the store at which the change was made. */
       readonly revision: number
     }
@@ -364,14 +368,28 @@ export interface StoreOperations {
       /** New revision of the store. */
       readonly revision: number
     }
+    /** Checks a part of an import, as if the keys with the prefix were deleted. checkRoom checks the quotas. */
+    checkImport(input: {
+      readonly revision: number
+      readonly leaseOwner?: string | undefined
+      readonly leases: readonly {
+        /** Id of a lease, as a decimal number. */
+        readonly id: string
+        readonly ttlMs: number
+        /** Number of its keys in all parts of the import. */
+        readonly keys: number
+      }[]
+      readonly keys: readonly ImportedKey[]
+      readonly prefix?: string | undefined
+    }): undefined
     /** Deletes the keys that start with a prefix, as many as one request may change. */
-    deletePrefix(input: { readonly prefix: string | null }): {
+    deletePrefix(input: { readonly prefix: string | null; readonly dryRun?: boolean | undefined }): {
       readonly deleted: number
       /** Keys that still have the prefix. Send another request to delete them. */
       readonly remaining: number
     }
     /** Drops the history of all keys before a revision. */
-    compact(input: { readonly revision: number }): {
+    compact(input: { readonly revision: number; readonly dryRun?: boolean | undefined }): {
       /** Oldest revision that the store keeps. */
       readonly compacted: number
     }
@@ -398,6 +416,13 @@ export interface StoreOperations {
       readonly cursor?: string | undefined
       readonly limit?: number | undefined
     }): Page<KeyRevision>
+    /** Checks that the quotas and the memory of the group have room for further keys and leases. */
+    checkRoom(input: {
+      readonly keys: number
+      readonly bytes: number
+      readonly leases?: number | undefined
+      readonly replaces?: string | undefined
+    }): undefined
   }
   readonly watches: {
     /** Reports the current keys with a prefix, and then their changes. No transaction is split. */
@@ -462,6 +487,12 @@ export interface JobsOperations {
     }): Page<JobInfo>
     /** Returns a job with its next times and its runs. */
     get(input: { readonly job: string }): JobDetails
+    /** Makes those checks of put or delete that do not depend on other jobs, and measures the change. */
+    checkChange(input: {
+      readonly job: string
+      /** Default: the job would be deleted. */
+      readonly spec?: JobSpec | undefined
+    }): readonly QuotaUse[]
     /** Lists runs, the newest first. */
     runs(input: {
       readonly job?: string | undefined
@@ -1244,6 +1275,16 @@ export interface Problem {
   readonly subject?: { readonly kind: string; readonly name: string } | undefined
   /** True if a node or the group does not work. `Status.standing` is then not `ok`. */
   readonly isCritical: boolean
+}
+
+/** What the change of a job means for one quota. */
+export interface QuotaUse {
+  /** Name of the quota, such as `jobsMax`. */
+  readonly setting: string
+  /** How much the change would add. Negative if it would make room. */
+  readonly growth: number
+  /** How much is left now. Negative if the quota is exceeded. */
+  readonly room: number
 }
 
 /** A request that holds a lock or waits for it. */

@@ -1,6 +1,6 @@
 // The client of the configuration store. It uses the store only through HTTP.
 
-import { type QueryOptions, ServiceCalls } from '../base/calls.ts'
+import { type InputOf, type QueryOptions, ServiceCalls } from '../base/calls.ts'
 import { type ChangeOptions, orNull } from '../base/conditions.ts'
 import { ServiceError } from '../base/errors.ts'
 import { type ClientOptions, Nodes } from '../base/nodes.ts'
@@ -15,6 +15,11 @@ export interface PutOptions extends ChangeOptions {
   readonly ttlMs?: number | undefined
   /** True: the key stays attached to its current lease. It excludes `ttlMs`. */
   readonly keepLease?: boolean | undefined
+}
+
+export interface DryRunOptions {
+  /** True: the store makes the same checks, but changes nothing. */
+  readonly dryRun?: boolean | undefined
 }
 
 /**
@@ -76,9 +81,9 @@ export class StoreClient implements AsyncDisposable {
    *
    * @throws {ServiceError} `too-large`: one request may not have so many keys or bytes. `full`: the store is full
    */
-  async putAll(contents: readonly KeyContent[]): Promise<number> {
+  async putAll(contents: readonly KeyContent[], { dryRun }: DryRunOptions = {}): Promise<number> {
     const keys = contents.map(({ key, keyBase64, value, encoding }) => ({ key, keyBase64, value, encoding }))
-    return (await this.#calls.submit('putAll', { keys })).revision
+    return (await this.#calls.submit('putAll', { keys, dryRun })).revision
   }
 
   /**
@@ -93,12 +98,30 @@ export class StoreClient implements AsyncDisposable {
   }
 
   /**
+   * Checks a part of an import, as if the keys with its `prefix` were deleted. `checkRoom` checks the quotas.
+   *
+   * @throws {ServiceError} `bad-request`, `too-large`, `lease-exists`
+   */
+  async checkImport(part: InputOf<StoreOperations['commands']['checkImport']>): Promise<void> {
+    await this.#calls.submit('checkImport', part)
+  }
+
+  /**
+   * Checks that there is room for keys that will take several requests. It reserves nothing.
+   *
+   * @throws {ServiceError} `full`: they would exceed a quota, or the memory of the group
+   */
+  async checkRoom(growth: InputOf<StoreOperations['queries']['checkRoom']>): Promise<void> {
+    await this.#calls.query('checkRoom', growth)
+  }
+
+  /**
    * Deletes a key. Returns false if it did not exist.
    *
    * @throws {ServiceError} `revision-mismatch`: the condition does not hold
    */
-  async delete(key: string, { condition }: ChangeOptions = {}): Promise<boolean> {
-    return (await orNull(() => this.#calls.submit('delete', { key, condition }))) !== null
+  async delete(key: string, { condition, dryRun }: ChangeOptions & DryRunOptions = {}): Promise<boolean> {
+    return (await orNull(() => this.#calls.submit('delete', { key, condition, dryRun }))) !== null
   }
 
   /**
@@ -107,9 +130,10 @@ export class StoreClient implements AsyncDisposable {
    *
    * @param prefix must not be empty. `null` selects all keys
    */
-  async deletePrefix(prefix: string | null): Promise<number> {
+  async deletePrefix(prefix: string | null, { dryRun }: DryRunOptions = {}): Promise<number> {
     for (let count = 0; ; ) {
-      const { deleted, remaining } = await this.#calls.submit('deletePrefix', { prefix })
+      const { deleted, remaining } = await this.#calls.submit('deletePrefix', { prefix, dryRun })
+      if (dryRun) return remaining
       count += deleted
       if (remaining === 0) return count
     }
@@ -126,8 +150,8 @@ export class StoreClient implements AsyncDisposable {
    * @param revision default: the current one
    * @returns the oldest revision that the store still has
    */
-  async compact(revision?: number): Promise<number> {
-    const input = { revision: revision ?? (await this.revision()) }
+  async compact(revision?: number, { dryRun }: DryRunOptions = {}): Promise<number> {
+    const input = { revision: revision ?? (await this.revision()), dryRun }
     try {
       return (await this.#calls.submit('compact', input)).compacted
     } catch (error) {

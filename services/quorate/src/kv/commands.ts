@@ -57,17 +57,13 @@ export function kvCommands(cli: Command, io: Io): void {
     .option('--dry-run', 'only list the keys that would be deleted')
     .action((key, { json = false, ifRevision: condition, prefix, dryRun }, self) =>
       withClient(StoreClient, self, io, async (client) => {
-        if (dryRun)
-          return previewDeletion(
-            prefix ? client.list(key) : [await findDeletable(client, key, condition)],
-            json,
-            io,
-          )
         if (prefix) {
-          const deleted = await client.deletePrefix(key)
+          const deleted = await client.deletePrefix(key, { dryRun })
+          if (dryRun) return previewDeletion(client.list(key), json, io)
           return io.out(json ? JSON.stringify({ prefix: key, deleted }) : `Deleted ${countKeys(deleted)}`)
         }
-        if (!(await client.delete(key, { condition }))) missing(key)
+        if (!(await client.delete(key, { condition, dryRun }))) missing(key)
+        if (dryRun) return previewDeletion([{ key }], json, io)
         await io.out(json ? JSON.stringify({ key }) : `${key}: deleted`)
       }),
     )
@@ -107,21 +103,6 @@ export function kvCommands(cli: Command, io: Io): void {
 
 const missing = (key: string): never => {
   throw new CliError(3, `There is no key '${key}'`)
-}
-
-/** Returns a key, or fails as its deletion would. */
-async function findDeletable(
-  client: StoreClient,
-  key: string,
-  revision: number | undefined,
-): Promise<KeyValue> {
-  const found = await client.get(key)
-  if (revision !== undefined && found?.revision !== revision)
-    throw new CliError(
-      4,
-      found === null ? 'The key does not exist' : `The key has revision ${found.revision}`,
-    )
-  return found ?? missing(key)
 }
 
 /** Describes a key in one line. Long values are shortened. */

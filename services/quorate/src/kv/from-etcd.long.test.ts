@@ -14,6 +14,7 @@ import { findMissing, peers } from '../../../../test/support/peers.ts'
 import { certify } from '../../../../test/support/self-signed-certificate.ts'
 import { hangLimitMs } from '../../../../test/support/wait-until.ts'
 import { finish, openNodes, start } from '../program.test-support.ts'
+import { putKey } from './keys.test-support.ts'
 
 const tests = suite('import from etcd')
 const missing = findMissing('etcd', 'etcdctl', 'etcdutl')
@@ -21,6 +22,9 @@ if (missing !== null) console.log(`"import from etcd" is skipped. ${missing}`)
 const test = missing === null ? tests : tests.skip
 
 const base64 = (bytes: string): string => Buffer.from(bytes, 'latin1').toString('base64')
+
+// Each etcd has a temporary folder, and each folder a listener for the exit.
+process.setMaxListeners(30)
 
 const run = promisify(execFile)
 
@@ -101,18 +105,20 @@ test('keys and leases move with their revisions, from an etcd and back, also as 
   await nodes.node(1).replica.part('store').submit.configure({ bytesMax: 4_000_000 })
 
   // Each change comes after the first part, and before the last.
-  for (const [path, change, expected] of [
-    ['kv/put', put('many/0', 'late'), /'many\/0' was put in etcd during the import/],
-    ['kv/deleterange', { key: base64('many/1') }, /A key was deleted/],
+  for (const [step, path, change, expected] of [
+    ['Checked', 'kv/put', put('many/0', 'early'), /'many\/0' was put.*The store is unchanged/],
+    ['Imported', 'kv/put', put('many/0', 'late'), /'many\/0' was put.*out of date/],
+    ['Imported', 'kv/deleterange', { key: base64('many/1') }, /A key was deleted/],
   ] as const) {
     let late: Promise<unknown> | undefined
-    const progress = (): void => {
-      late ??= post(path, change)
+    const progress = (text: string): void => {
+      if (text.startsWith(step)) late ??= post(path, change)
     }
     const running = start([...from, '--replace'], { progress })
     is(await running.code, 1)
-    match(running.problems.join(), expected)
+    match(running.problems.join(), expected, running.problems.join())
     await late
+    is((await finish('kv', 'get', 'own')).code, step === 'Checked' ? 0 : 3)
   }
 
   const { header } = await post('kv/put', put('zz', 'last'))
@@ -166,6 +172,94 @@ test('keys and leases move with their revisions, from an etcd and back, also as 
   is((await withCertificate(root.key)).code, 0)
   is((await withCertificate(server.key)).code, 2)
   match((await finish(...secure)).problems.join(), /does not respond/)
+})
+
+/** What an etcd has besides the key `a`, the settings of the store, and the error. */
+const misfits: Record<string, [(ctl: Etcdctl) => Promise<unknown>, object, RegExp]> = {
+  'a long key': [(ctl) => ctl('put', `z/${'k'.repeat(1_200)}`, 'x'), {}, /'z\/k+.*1 to 1000 bytes/],
+  'a large value': [
+    (ctl) => ctl('put', 'z', 'x'.repeat(2_000)),
+    { requestBytesMax: 1_000 },
+    /'z' cannot be imported.* at most 1000 bytes/,
+  ],
+  'more than the quota': [(ctl) => ctl('put', 'z', 'x'.repeat(9_000)), { bytesMax: 9_000 }, /store.bytesMax/],
+  'a lease with too many keys': [
+    async (ctl) => {
+      const [, id] = (await ctl('lease', 'grant', '3600')).split(' ')
+      for (const key of ['x', 'y', 'z']) await ctl('put', key, 'x', `--lease=${id}`)
+    },
+    { keysPerRequestMax: 2 },
+    /lease \w+ would have 3 keys/,
+  ],
+}
+
+type Etcdctl = (...args: string[]) => Promise<string>
+
+/** Starts an etcd with the key `a`, and a store that has `a/own` with a history. */
+async function openBoth(config: object) {
+  const [etcd, nodes] = await Promise.all([startEtcd(), openNodes()])
+  const ctl: Etcdctl = async (...args) =>
+    (await run(peers.etcdctl, [`--endpoints=${etcd.url}`, `--command-timeout=${hangLimitMs}ms`, ...args]))
+      .stdout
+  await ctl('put', 'a', 'x')
+  const store = nodes.node(1).replica.part('store')
+  for (const value of ['1', '2']) await putKey(store, 'a/own', value)
+  await store.submit.configure(config)
+  const args = [
+    'kv',
+    'import',
+    '--url',
+    nodes.url(1),
+    '--from-etcd',
+    etcd.url,
+    '--lease-owner',
+    'ann',
+    '--replace',
+  ]
+  return {
+    ...{ ctl, store, args },
+    /** The import and its dry run must fail alike, and leave even the history. */
+    async checkFailure(expected: RegExp, ...more: string[]): Promise<void> {
+      const before = store.state.revision
+      const [dry, real] = [await finish(...args, ...more, '--dry-run'), await finish(...args, ...more)]
+      equal([store.state.revision, store.state.compacted], [before, 0])
+      match(real.problems.join(), expected)
+      ok(real.code !== 0)
+      equal(dry, real)
+    },
+    [Symbol.asyncDispose]: async () => void (await Promise.all([etcd[Symbol.asyncDispose](), nodes.close()])),
+  }
+}
+
+for (const [name, [prepare, config, expected]] of Object.entries(misfits))
+  test(`an import of ${name} fails before it changes anything`, async () => {
+    await using both = await openBoth(config)
+    await prepare(both.ctl)
+    await both.checkFailure(expected)
+  })
+
+test('an import fails before it changes anything if the owner, a lease or the alarm is in the way', async () => {
+  await using both = await openBoth({})
+  const { ctl, store, args, checkFailure } = both
+  await checkFailure(/is no identity/, '--lease-owner', 'nobody')
+  await store.submit.setAlarm(true)
+  await checkFailure(/NOSPACE/)
+  await store.submit.setAlarm(false)
+  const [, hex] = (await ctl('lease', 'grant', '3600')).split(' ')
+  await ctl('put', 'a', 'x', `--lease=${hex}`)
+  const [id, caller] = [BigInt(`0x${hex}`), { name: 'bob', hasShare: false }]
+  await store.submit.grant({ id, ttlMs: 3_600_000, caller })
+  const put = { type: 'put', key: 'b', value: Buffer.of(), lease: id } as const
+  await store.submit.transact({ comparisons: [], success: [put], failure: [], caller })
+  await checkFailure(/belongs to 'bob'/, '--etcd-prefix', 'a')
+  // Without the prefix, the lease loses its key first.
+  is((await finish(...args)).code, 0)
+})
+
+test('more leases without keys than one request may have are imported', async () => {
+  await using both = await openBoth({ keysPerRequestMax: 2 })
+  for (let count = 0; count < 3; count++) await both.ctl('lease', 'grant', '3600')
+  match((await finish(...both.args)).out.join(), 'Imported 1 key and 3 leases')
 })
 
 tests.run()

@@ -7,7 +7,7 @@ import { CliError, UsageError } from '@quorate/server/command-line'
 import { encodeKey, keyBytes, showName, showValue, withPrefix } from '@quorate/store/internal'
 import { EtcdClient, type EtcdKey } from './etcd-client.ts'
 import type { EtcdOptions } from './etcd-options.ts'
-import { part, sendInParts } from './parts.ts'
+import { sendAll, sendInParts } from './parts.ts'
 
 /** etcd limits only the number of keys in a page. So that number follows the size of the previous page. */
 const page = { firstKeys: 32, keysMax: 2_000, length: 4 * 1024 * 1024 }
@@ -15,7 +15,7 @@ const page = { firstKeys: 32, keysMax: 2_000, length: 4 * 1024 * 1024 }
 /** Leases that are read from etcd concurrently. */
 const lookupsMax = 100
 
-/** Deleted keys may count against the quota for this long after their compaction. */
+/** Deleted keys and old values may count against the quota for this long after their compaction. */
 const sweepMs = 60_000
 
 const repeatAdvice = 'To repeat it, add --replace'
@@ -27,53 +27,93 @@ export interface EtcdImport {
   readonly revision: number
 }
 
-/** @throws {CliError} etcd does not respond, rejects a request, or has changed; or the store has keys already */
+/**
+ * Makes the checks of `checkImport`, and only then changes the store.
+ *
+ * @throws {CliError} as `checkImport`
+ */
 export async function importEtcd(store: StoreClient, options: EtcdOptions, io: Io): Promise<EtcdImport> {
   using etcd = new EtcdClient(options, io.signal)
   const source = await Source.open(etcd, options)
+  const { leases } = await checkSource(store, source, options, io)
   const { revision } = source
   const { leaseOwner } = options
   const compact = (revision: number) => store.import({ revision, leaseOwner, leases: [], keys: [] })
-  await checkEmpty(store, options)
-  // This shows a missing permission or a wrong owner before any key is deleted.
+  if (options.replaces) await store.deletePrefix(options.prefix || null)
   await compact(revision)
-  const deleted = options.replaces ? await store.deletePrefix(options.prefix || null) : 0
-  if (deleted > 0) await compact(revision)
-  const sweptMs = performance.now() + (deleted > 0 ? sweepMs : 0)
-  const sent = new Set<string>()
-  const send = async (keys: readonly ImportedKey[], ids: readonly string[]): Promise<void> => {
-    const leases = await source.readLeases(ids.filter((id) => !sent.has(id)))
+  const sweptMs = performance.now() + sweepMs
+  const unsent = new Map(leases.map(({ id, ttlMs }) => [id, { id, ttlMs }]))
+  const send = async (keys: readonly ImportedKey[], leases: readonly ImportedLease[]): Promise<void> => {
     await retryWhileFull(sweptMs, () => store.import({ revision, leaseOwner, leases, keys }))
-    for (const { id } of leases) sent.add(id)
+    for (const { id } of leases) unsent.delete(id)
   }
-  const imported = await sendInParts(source.readKeys(), io, {
+  const { keys: imported } = await sendInParts(source.readKeys(), io, {
     contentOf: ({ content }) => content,
-    send: (keys) => send(keys, [...new Set(keys.flatMap(({ lease }) => lease ?? []))]),
+    send: (keys) => send(keys, [...new Set(keys.flatMap(({ lease = '' }) => unsent.get(lease) ?? []))]),
     advice: repeatAdvice,
   })
-  // A session may have a lease and no key. With a prefix, nothing tells whether such a lease belongs to it.
-  const keyless = options.prefix === '' ? source.leaseIds.filter((id) => !sent.has(id)) : []
-  for (let start = 0; start < keyless.length; start += part.keysMax)
-    await send([], keyless.slice(start, start + part.keysMax))
-  const sourceRevision = await source.checkUnchanged(imported)
-  return { imported, leases: sent.size, sourceRevision, revision: await compact(sourceRevision) }
+  await sendAll([...unsent.values()], (keyless) => send([], keyless), describeLease)
+  const sourceRevision = await source.checkUnchanged(
+    imported,
+    `so the store's copy is out of date. Block etcd's clients. ${repeatAdvice}`,
+  )
+  return { imported, leases: leases.length, sourceRevision, revision: await compact(sourceRevision) }
 }
 
-/** Makes those checks of `importEtcd` that change nothing. Returns the number of keys that it would import. */
+/**
+ * Has the store check all keys and leases, and changes nothing. Returns the number of keys.
+ *
+ * @throws {CliError} etcd does not respond, rejects a request, or has changed; the store has keys already, or would
+ *   reject a key or a lease
+ * @throws {ServiceError} the store lacks room, or denies the import
+ */
 export async function checkImport(store: StoreClient, options: EtcdOptions, io: Io): Promise<number> {
   using etcd = new EtcdClient(options, io.signal)
-  await Source.open(etcd, options)
-  await checkEmpty(store, options)
-  return Number((await etcd.call('KV/Range', { ...selectKeys(options), count_only: true })).count)
+  return (await checkSource(store, await Source.open(etcd, options), options, io)).keys
 }
+
+/** Returns the number of keys, and the leases to import. */
+async function checkSource(store: StoreClient, source: Source, options: EtcdOptions, io: Io) {
+  const { prefix, leaseOwner } = options
+  const empty = { revision: source.revision, prefix, leaseOwner, keys: [], leases: [] }
+  // Otherwise, a wrong owner would look like a fault of the first key.
+  await store.checkImport(empty)
+  await checkEmpty(store, options)
+  // A session may have a lease and no key. With a prefix, nothing tells whether such a lease belongs to it.
+  const keysByLease = new Map(prefix === '' ? source.leaseIds.map((id) => [id, 0]) : [])
+  const size = await sendInParts(source.readKeys(), io, {
+    contentOf: ({ content }) => content,
+    async send(keys) {
+      await store.checkImport({ ...empty, keys })
+      for (const { lease } of keys)
+        if (lease !== undefined) keysByLease.set(lease, (keysByLease.get(lease) ?? 0) + 1)
+    },
+    advice: null,
+  })
+  const leases = (await source.readLeases([...keysByLease.keys()])).map((lease) => ({
+    ...lease,
+    keys: keysByLease.get(lease.id) as number,
+  }))
+  await sendAll(leases, (leases) => store.checkImport({ ...empty, leases }), describeLease)
+  await store.checkRoom({ ...size, leases: leases.length, replaces: prefix })
+  await source.checkUnchanged(
+    size.keys,
+    "but all other checks have passed. The store is unchanged. Block etcd's clients, and repeat it",
+  )
+  return { keys: size.keys, leases }
+}
+
+/** etcdctl shows the ids of leases in hex. */
+const describeLease = ({ id }: ImportedLease): string =>
+  `The lease ${BigInt.asUintN(64, BigInt(id)).toString(16).padStart(16, '0')}`
 
 async function retryWhileFull(untilMs: number, send: () => Promise<unknown>): Promise<unknown> {
   for (; ; await sleep(200))
     try {
       return await send()
     } catch (error) {
-      if (!(error instanceof ServiceError && error.code === 'full') || performance.now() > untilMs)
-        throw error
+      const isFull = error instanceof ServiceError && ['full', 'memory-full'].includes(error.code)
+      if (!isFull || performance.now() > untilMs) throw error
     }
 }
 
@@ -150,9 +190,10 @@ class Source {
    * Returns etcd's current revision. Keys outside of the prefix may have raised it.
    *
    * @param count number of keys at the start
+   * @param consequence end of the error's message
    * @throws {CliError} a key was put or deleted since the start
    */
-  async checkUnchanged(count: number): Promise<number> {
+  async checkUnchanged(count: number, consequence: string): Promise<number> {
     const selected = selectKeys(this.#options)
     const now = await this.#etcd.call('KV/Range', { ...selected, count_only: true })
     const revision = Number(now.header.revision)
@@ -162,10 +203,7 @@ class Source {
     const { kvs: [changed] = [] } = await this.#etcd.call('KV/Range', newer)
     if (changed === undefined && Number(now.count ?? 0) === count) return revision
     const what = changed === undefined ? 'A key was deleted, or has expired,' : `'${changed.key}' was put`
-    throw new CliError(
-      1,
-      `${what} in etcd during the import, so the store's copy is out of date. Block etcd's clients. ${repeatAdvice}.`,
-    )
+    throw new CliError(1, `${what} in etcd during the import, ${consequence}.`)
   }
 }
 

@@ -2,7 +2,7 @@
 
 import { decodeValue, type KeyRevision, StoreClient } from '@quorate/client'
 import type { Io } from '@quorate/server/command-line'
-import { CliError, type Command, table, UsageError, wholeNumber } from '@quorate/server/command-line'
+import { CliError, type Command, table, wholeNumber } from '@quorate/server/command-line'
 import { collect, withClient } from '../connection.ts'
 import { describeValue } from './output.ts'
 
@@ -56,26 +56,14 @@ export function historyCommands(group: Command, io: Io): void {
     .description('drop the history of all keys, to make room. The current values stay')
     .option('--revision <n>', 'keep the history from this revision on (default: the current one)', positive)
     .option(...json)
-    .option('--dry-run', 'only show the revision')
+    .option('--dry-run', 'only check the revision, and show it')
     .action(({ json, revision, dryRun }, self) =>
       withClient(StoreClient, self, io, async (client) => {
-        if (dryRun) return previewCompaction(client, revision, json === true, io)
-        const compacted = await client.compact(revision)
-        await io.out(json ? JSON.stringify({ compacted }) : `The history now starts at revision ${compacted}`)
+        const compacted = await client.compact(revision, { dryRun })
+        const text = dryRun ? 'Would drop the history before' : 'The history now starts at'
+        await io.out(json ? JSON.stringify({ compacted }) : `${text} revision ${compacted}`)
       }),
     )
-}
-
-async function previewCompaction(
-  client: StoreClient,
-  given: number | undefined,
-  json: boolean,
-  io: Io,
-): Promise<void> {
-  const current = await client.revision()
-  const revision = given ?? current
-  if (revision > current) throw new UsageError(`--revision must be at most ${current} (got ${revision}).`)
-  await io.out(json ? JSON.stringify({ revision }) : `Would drop the history before revision ${revision}`)
 }
 
 function showChange({ revision, timeMs, by, value, encoding }: KeyRevision): string[] {

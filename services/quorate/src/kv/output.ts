@@ -1,6 +1,6 @@
 // Keys and values for people.
 
-import type { KeyContent } from '@quorate/client'
+import type { KeyContent, KeyName } from '@quorate/client'
 import type { Io } from '@quorate/server/command-line'
 import { plain } from '@quorate/server/command-line'
 import { brief } from '../text.ts'
@@ -10,7 +10,7 @@ export const countKeys = (count: number): string =>
 
 /** Prints the keys that a command would delete without `--dry-run`. */
 export async function previewDeletion(
-  keys: AsyncIterable<KeyContent> | Iterable<KeyContent>,
+  keys: AsyncIterable<KeyName> | Iterable<KeyName>,
   json: boolean,
   io: Io,
 ): Promise<void> {

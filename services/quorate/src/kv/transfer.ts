@@ -32,7 +32,7 @@ export function exportAndImport(group: Command, io: Io): void {
     .option('--json', 'print one JSON object per line')
     .option(
       '--dry-run',
-      'only check the source, count its keys, and list the keys that --replace would delete',
+      'only check that the store would accept all keys, and list those that --replace would delete',
     )
     .action(async (file, { json = false, dryRun }, self) => {
       const preview = (keys: number) =>
@@ -57,13 +57,16 @@ export function exportAndImport(group: Command, io: Io): void {
       }
       const { parseLines } = await import('./from-file.ts')
       const contents = parseLines(await readFileOrInput(`${file}`, io), describeFile(`${file}`))
-      if (dryRun) return preview(contents.length)
       await withClient(StoreClient, self, io, async (client) => {
-        const imported = await sendInParts(contents, io, {
-          contentOf: (content) => content,
-          send: (keys) => client.putAll(keys),
-          advice: 'It is safe to repeat it',
-        })
+        const sendFile = (dryRun: boolean) =>
+          sendInParts(contents, io, {
+            contentOf: (content) => content,
+            send: (keys) => client.putAll(keys, { dryRun }),
+            advice: dryRun ? null : 'It is safe to repeat it',
+          })
+        await client.checkRoom(await sendFile(true))
+        if (dryRun) return preview(contents.length)
+        const { keys: imported } = await sendFile(false)
         await io.out(json ? JSON.stringify({ imported }) : `Imported ${countKeys(imported)}`)
       })
     })

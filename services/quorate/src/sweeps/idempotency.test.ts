@@ -45,6 +45,7 @@ const withoutKey: Readonly<Record<string, readonly string[]>> = {
   'A copy issues a second certificate for the same key, which is revoked with its identity': [
     'POST /commands/admin/issueCertificate',
   ],
+  'The request changes nothing': ['POST /commands/store/checkImport'],
   'The request concerns only its node, and is no command': [
     'POST /commands/jobs/renewAttempt',
     'POST /commands/jobs/endAttempt',

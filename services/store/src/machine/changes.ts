@@ -42,11 +42,15 @@ export const isFull = ({ bytes, config, isAlarmRaised }: StoreState): boolean =>
 export const roomAdvice =
   'Old values count, too. Delete keys, and then let an operator run "quorate kv compact"'
 
+export function checkAlarm({ isAlarmRaised }: StoreState): void {
+  if (isAlarmRaised)
+    reject('full', 'An operator has raised the alarm NOSPACE. "etcdctl alarm disarm" clears it')
+}
+
 /** The request that reaches a quota still succeeds. So the alarm follows from the state, and ends automatically. */
 export function checkRoom(state: StoreState, { name, hasShare }: Caller): void {
   const { bytesMax, bytesPerClientMax } = state.config
-  if (state.isAlarmRaised)
-    reject('full', 'An operator has raised the alarm NOSPACE. "etcdctl alarm disarm" clears it')
+  checkAlarm(state)
   if (isFull(state)) reject('full', `The store has reached its quota of ${bytesMax} bytes. ${roomAdvice}`)
   if (hasShare && (state.accounts.get(name) ?? 0) >= bytesPerClientMax)
     reject('full', `'${name}' has reached its share of ${bytesPerClientMax} bytes. ${roomAdvice}`)
@@ -143,13 +147,22 @@ export function insertKey(
   moveKey(state, ctx, put.key, null, put.lease)
 }
 
+/** @throws {Rejection} `too-large`: a lease may not have this many keys */
+export function checkAttached(
+  { config: { keysPerRequestMax: most } }: StoreState,
+  id: bigint,
+  keys: number,
+): void {
+  if (keys <= most) return
+  const problem = `The lease ${leaseKey(id)} would have ${keys} keys, but may have at most ${most}`
+  reject('too-large', `${problem}. Use several leases, or raise the setting store.keysPerRequestMax`)
+}
+
 /** Moves a key from one lease to another. */
 function moveKey(state: State, ctx: Context, key: Key, from: bigint | null, to: bigint | null): void {
   if (from === to) return
   if (to !== null) {
-    const most = state.config.keysPerRequestMax
-    if (countAttached(state, to) >= most)
-      reject('too-large', `A lease may have at most ${most} keys. Use several leases`)
+    checkAttached(state, to, countAttached(state, to) + 1)
     state.attached.set(leaseKey(to) + key, null)
   }
   if (from === null) return

@@ -31,11 +31,16 @@ function rejectCompacted(wanted: number, compacted: number): never {
   )
 }
 
-/** Drops the history before a revision. Returns the current revision. */
-export function compact(state: State, { revision }: { readonly revision: number }, ctx: Context): number {
+/** @throws {Rejection} `compacted`, `future-revision` */
+export function checkCompaction(state: StoreState, revision: number): void {
   if (!Number.isSafeInteger(revision)) reject('future-revision', `There is no revision ${revision}`)
   checkRevision(state, revision)
   if (revision === state.compacted) rejectCompacted(revision, revision)
+}
+
+/** Drops the history before a revision. Returns the current revision. */
+export function compact(state: State, { revision }: { readonly revision: number }, ctx: Context): number {
+  checkCompaction(state, revision)
   ctx.allowGrowth()
   mark(state, revision, ctx)
   return state.revision

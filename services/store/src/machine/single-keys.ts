@@ -24,6 +24,8 @@ export interface PutInput extends DeleteInput {
   readonly ttlMs: number | null | 'keep'
 }
 
+type Timers = Pick<Context, 'timesOf'>
+
 export function put(state: State, input: PutInput, ctx: Context): { revision: number; created: boolean } {
   const { key, value, ttlMs, caller } = input
   const before = check(state, input, ctx)
@@ -67,7 +69,7 @@ export function readKey(state: StoreState, key: Key): KeyValue | undefined {
   return exists(found) ? found : undefined
 }
 
-function check(state: State, { key, condition }: DeleteInput, ctx: Context): KeyValue | undefined {
+function check(state: StoreState, { key, condition }: DeleteInput, ctx: Timers): KeyValue | undefined {
   const found = readKey(state, key)
   if (holds(condition, found)) return found
   const data = { revision: found?.modRevision ?? null }
@@ -85,7 +87,8 @@ function check(state: State, { key, condition }: DeleteInput, ctx: Context): Key
   return fail(`${showKey(key)} exists until ${until}: wait until it is gone`)
 }
 
-const checkPresent = (state: State, input: DeleteInput, ctx: Context): KeyValue =>
+/** Returns the key. @throws {Rejection} `not-found`, `revision-mismatch` */
+export const checkPresent = (state: StoreState, input: DeleteInput, ctx: Timers): KeyValue =>
   check(state, input, ctx) ?? reject('not-found', `There is no key ${showKey(input.key)}`)
 
 function holds(condition: Condition, found: KeyValue | undefined): boolean {

@@ -82,14 +82,22 @@ export class KeyValueStore {
     return result ?? rejectLate(node.state)
   }
 
-  /** Deletes the first keys of a range, as many as one request may change. */
+  /** Makes the checks of `transact`, and changes nothing. Returns the current revision. */
+  async checkTransaction(identity: Identity, transaction: Transaction): Promise<number> {
+    check(identity, transaction, this.node)
+    return this.node.read((state) => inspect(state, { ...transaction, caller: callerOf(identity) }).base)
+  }
+
+  /** Deletes the first keys of a range, as many as one request may change. A dry run deletes none. */
   async deleteFirst(
     identity: Identity,
     range: KeyRange,
     submit: Commands<typeof store>,
+    isDryRun = false,
   ): Promise<{ deleted: number; remaining: number }> {
     checkRole(identity, 'client')
     new KeyScope(identity).check(range)
+    if (isDryRun) return this.node.read(({ keys }) => ({ deleted: 0, remaining: keys.count(range) }))
     return this.#submit(true, () => submit.deleteFirst({ range, caller: callerOf(identity) }))
   }
 

@@ -1,16 +1,19 @@
 // The operations of the store. For curl, single keys also have hand-written routes: see routes.ts.
 
 import type { ImportedKey, ImportedLease, KeyContent } from '@quorate/client'
-import { operationsOf, pageFields, pageOf, RequestError } from '@quorate/server'
-import { cliName, strict } from '@quorate/server/internal'
+import { type Identity, operationsOf, pageFields, pageOf, RequestError } from '@quorate/server'
+import { checkRole, checkUnrestricted, cliName, strict } from '@quorate/server/internal'
 import { z } from 'zod'
-import { checkRevision } from '../machine/compaction.ts'
+import { checkCompaction, checkRevision } from '../machine/compaction.ts'
 import { requestBytesLimit } from '../machine/config.ts'
+import { checkPart, type ImportInput } from '../machine/import.ts'
 import type { store } from '../machine/machine.ts'
+import { checkPresent } from '../machine/single-keys.ts'
 import { encodeKey, withPrefix } from '../machine/state.ts'
 import { openChanges } from './changes.ts'
 import { readContent } from './encoding.ts'
 import { listFolder } from './folders.ts'
+import { checkGrowth, checkLeases } from './import-checks.ts'
 import { callerOf, KeyScope } from './key-scope.ts'
 import { checkValue, type KeyValueStore, type StoreNode } from './key-value-store.ts'
 import {
@@ -79,6 +82,45 @@ function checkOwner({ identities }: StoreNode, owner: string): void {
   throw new RequestError(400, 'bad-request', `The lease owner '${owner}' is no identity. ${advice}`)
 }
 
+const importPart = strict({
+  revision: importedRevision.describe('Revision of the etcd. The store continues above it'),
+  leaseOwner: z
+    .string()
+    .max(200)
+    .optional()
+    .describe('Identity that may renew the leases. Default: the caller'),
+  leases: z.preprocess(untilInvalid<ImportedLease>(importedLease), z.array(importedLease)),
+  keys: z.preprocess(untilInvalid<ImportedKey>(importedKey), z.array(importedKey)),
+})
+
+/** Returns the command for a part of an import. @throws {RequestError} `too-large`, `bad-request` */
+async function readPart(
+  part: z.output<typeof importPart>,
+  node: StoreNode,
+  identity: Identity,
+): Promise<ImportInput> {
+  const { revision, leaseOwner = identity.name } = part
+  const keys = part.keys.map(({ content, lease, ...numbers }) => ({
+    ...{ ...numbers, ...readContent(content) },
+    lease: lease === undefined ? null : BigInt(lease),
+  }))
+  checkSize(node, keys)
+  // Another node may have created the identity a moment ago.
+  await node.barrier()
+  if (leaseOwner !== identity.name) checkOwner(node, leaseOwner)
+  const leases = part.leases.map(({ id, ttlMs }) => ({ id: BigInt(id), ttlMs }))
+  return { revision, leaseOwner, leases, keys, caller: callerOf(identity) }
+}
+
+const count = z.int().min(0)
+
+const countedLease = strict({
+  ...importedLease.shape,
+  keys: count.describe('Number of its keys in all parts of the import'),
+})
+
+const dryRun = z.boolean().optional().describe('Makes the same checks, but changes nothing')
+
 const names = ({ key }: { readonly key: string }) => ({ keys: key })
 
 export const commands = {
@@ -112,10 +154,13 @@ export const commands = {
     summary: 'Deletes a key',
     role: 'client',
     names,
-    input: keyTarget,
+    input: strict({ ...keyTarget.shape, dryRun }),
     result: z.object({ revision: z.number().describe('Revision that the key had') }),
-    run: ({ key, condition }, { identity, submit }) =>
-      submit.delete({ key: encodeKey(key), condition, caller: callerOf(identity) }),
+    run({ key, condition, dryRun }, { identity, node, submit }) {
+      const input = { key: encodeKey(key), condition, caller: callerOf(identity) }
+      if (!dryRun) return submit.delete(input)
+      return node.read((state) => ({ revision: checkPresent(state, input, node.replica).modRevision }))
+    },
   }),
 
   putAll: define.command({
@@ -123,12 +168,16 @@ export const commands = {
     role: 'client',
     names: 'scoped',
     inputBytesMax,
-    input: strict({ keys: z.preprocess(untilInvalid<KeyContent>(keyContent), z.array(keyContent).min(1)) }),
+    input: strict({
+      keys: z.preprocess(untilInvalid<KeyContent>(keyContent), z.array(keyContent).min(1)),
+      dryRun,
+    }),
     result: z.object({ revision: modRevision }),
-    async run({ keys }, { context, node, identity, submit }) {
+    async run({ keys, dryRun }, { context, node, identity, submit }) {
       const puts = keys.map((each) => ({ type: 'put', lease: null, ...readContent(each) }) as const)
       checkSize(node, puts)
       const transaction = { comparisons: [], success: puts, failure: [] }
+      if (dryRun) return { revision: await context.checkTransaction(identity, transaction) }
       return { revision: (await context.transact(identity, transaction, { submit })).revision }
     },
   }),
@@ -138,31 +187,36 @@ export const commands = {
     role: 'operator',
     audit: ['revision'],
     inputBytesMax,
-    input: strict({
-      revision: importedRevision.describe('Revision of the etcd. The store continues above it'),
-      leaseOwner: z
-        .string()
-        .max(200)
-        .optional()
-        .describe('Identity that may renew the leases. Default: the caller'),
-      leases: z.preprocess(untilInvalid<ImportedLease>(importedLease), z.array(importedLease)),
-      keys: z.preprocess(untilInvalid<ImportedKey>(importedKey), z.array(importedKey)),
-    }),
+    input: importPart,
     result: z.object({ revision: z.number().describe('New revision of the store') }),
-    async run({ revision, ...input }, { node, identity, submit }) {
-      const { leaseOwner = identity.name } = input
-      const keys = input.keys.map(({ content, lease, ...numbers }) => ({
-        ...{ ...numbers, ...readContent(content) },
-        lease: lease === undefined ? null : BigInt(lease),
-      }))
-      checkSize(node, keys)
-      // Another node may have created the identity a moment ago.
-      await node.barrier()
-      if (leaseOwner !== identity.name) checkOwner(node, leaseOwner)
-      const leases = input.leases.map((each) => ({ ...each, id: BigInt(each.id) }))
-      return {
-        revision: await submit.import({ revision, leaseOwner, leases, keys, caller: callerOf(identity) }),
-      }
+    run: async (part, { node, identity, submit }) => ({
+      revision: await submit.import(await readPart(part, node, identity)),
+    }),
+  }),
+
+  // It changes nothing, but only a command may have such a large input.
+  checkImport: define.command({
+    summary:
+      'Checks a part of an import, as if the keys with the prefix were deleted. checkRoom checks the quotas',
+    role: 'operator',
+    idempotent: true,
+    audit: ['revision'],
+    inputBytesMax,
+    input: strict({
+      ...importPart.shape,
+      leases: z.preprocess(untilInvalid<z.input<typeof countedLease>>(countedLease), z.array(countedLease)),
+      prefix,
+    }),
+    result: z.void(),
+    async run(part, { context, node, identity }) {
+      const input = await readPart(part, node, identity)
+      const leases = part.leases.map(({ id, keys }) => ({ id: BigInt(id), keys }))
+      await node.read((state) => {
+        checkPart(state, input)
+        return context.finish(
+          checkLeases(state, leases, input.leaseOwner, withPrefix(encodeKey(part.prefix))),
+        )
+      })
     },
   }),
 
@@ -170,23 +224,23 @@ export const commands = {
     summary: 'Deletes the keys that start with a prefix, as many as one request may change',
     role: 'client',
     names: 'scoped',
-    input: strict({ prefix: key.nullable().describe('Start of the keys; `null` selects all keys') }),
+    input: strict({ prefix: key.nullable().describe('Start of the keys; `null` selects all keys'), dryRun }),
     result: z.object({
       deleted: z.number(),
       remaining: z.number().describe('Keys that still have the prefix. Send another request to delete them'),
     }),
-    run: ({ prefix }, { context, identity, submit }) =>
-      context.deleteFirst(identity, withPrefix(encodeKey(prefix ?? '')), submit),
+    run: ({ prefix, dryRun }, { context, identity, submit }) =>
+      context.deleteFirst(identity, withPrefix(encodeKey(prefix ?? '')), submit, dryRun),
   }),
 
   compact: define.command({
     summary: 'Drops the history of all keys before a revision',
     role: 'operator',
-    audit: ['revision'],
-    input: strict({ revision: revision.describe('Oldest revision to keep') }),
+    audit: ['revision', 'dryRun'],
+    input: strict({ revision: revision.describe('Oldest revision to keep'), dryRun }),
     result: z.object({ compacted: z.number().describe('Oldest revision that the store keeps') }),
-    async run({ revision }, { submit }) {
-      await submit.compact({ revision })
+    async run({ revision, dryRun }, { node, submit }) {
+      await (dryRun ? node.read((state) => checkCompaction(state, revision)) : submit.compact({ revision }))
       return { compacted: revision }
     },
   }),
@@ -240,6 +294,34 @@ export const queries = {
     input: strict({ key, ...pageFields, cursor: historyCursor }),
     result: pageOf(keyRevision),
     run: (input, call) => call.page(input, (state) => listHistory(state, encodeKey(input.key), input.cursor)),
+  }),
+
+  checkRoom: define.query({
+    summary: 'Checks that the quotas and the memory of the group have room for further keys and leases',
+    role: 'client',
+    names: 'scoped',
+    input: strict({
+      keys: count.describe('Number of keys'),
+      bytes: count.describe('Size of all these keys and their values'),
+      leases: count.default(0).describe('Number of leases'),
+      replaces: prefix
+        .unwrap()
+        .optional()
+        .describe(
+          'Counts neither the keys with this prefix nor any history. Needs an operator without prefixes',
+        ),
+    }),
+    result: z.void(),
+    async run({ replaces, ...growth }, { context, node, identity }) {
+      const replaced = replaces === undefined ? null : withPrefix(encodeKey(replaces))
+      if (replaced !== null) {
+        checkRole(identity, 'operator')
+        checkUnrestricted(identity, 'A check with replaces')
+      }
+      await node.read((state) =>
+        context.finish(checkGrowth(node, state, { ...growth, replaced }, callerOf(identity))),
+      )
+    },
   }),
 }
 

@@ -125,7 +125,8 @@ function parseTtl(text: string): number {
 async function findRevoked(nodes: Nodes, name: string, id: string | undefined): Promise<IdentityInfo> {
   const all = await connectAdmin(nodes).query.identities()
   const found = all.find((each) => each.name === name)
-  if (found === undefined) throw new CliError(3, `There is no identity '${name}'`)
+  if (found === undefined)
+    throw new CliError(3, `There is no identity '${name}'. Check the list of identities`)
   const credentials = found.credentials.filter((each) => id === undefined || each.id === id)
   if (credentials.length === 0) throw new CliError(3, `'${name}' has no credential with the id '${id}'`)
   return { ...found, credentials }
