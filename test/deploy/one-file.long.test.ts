@@ -1,9 +1,18 @@
 // "Deploy it as one file" of packages/server/README.md: its command bundles a service with the packages as they would
 // be published. The bundle then runs far from any node_modules.
 
-import { type ChildProcess, spawn } from 'node:child_process'
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { copyFileSync, readdirSync, readFileSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs'
+import {
+  copyFileSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
+import { isBuiltin } from 'node:module'
 import { join } from 'node:path'
 import { CorosyncCluster } from '@quorate/testkit'
 import { test } from 'uvu'
@@ -28,6 +37,9 @@ const machine = defineMachine({
   inputs: { add: z.void() },
   reducers: { add: (state) => ++state.count },
 })
+
+// Stands for a database client. It must not keep the process alive.
+setInterval(() => {}, 1_000)
 
 await serve(defineService({ machine, commands: { add: 'client' } }))
 `
@@ -91,6 +103,32 @@ test('if the native code cannot be loaded, the error says what to do', async () 
   const child = spawn(process.execPath, [program], { env: { ...env, TMPDIR: '/nowhere' }, cwd: '/' })
   await waitForOutput(child, /cannot be loaded from \/nowhere .* Set TMPDIR/)
   await stop(child)
+})
+
+test('no package that the bundle looks for can be planted above it', async () => {
+  const calls = /(?:require\d*|import\.meta\.url\)|__importMeta\.url\))\("([^"]+)"\)/g
+  const wanted = [...readFileSync(program, 'utf8').matchAll(calls)].map(([, name = '']) => name)
+  const planted = new Set(wanted.filter((name) => !isBuiltin(name) && !name.startsWith('.')))
+  ok(planted.has('bufferutil') && planted.has('msgpackr-extract'), `${[...planted]}`)
+  for (const name of planted) {
+    mkdirSync(join(program, '../node_modules', name), { recursive: true })
+    writeFileSync(join(program, '../node_modules', name, 'index.js'), 'process.exit(99)')
+  }
+  // The later tests also run beside these files.
+  match(await run(process.execPath, [program, '--help']), 'Usage:')
+})
+
+test('an old Node.js gets advice instead of a SyntaxError', async () => {
+  const name = `node-linux-${process.arch}`
+  for (const version of ['12.22.12', '18.20.4']) {
+    const folder = temporaryFolder('node')
+    await run('npm', ['install', '--no-audit', '--no-fund', '--prefix', folder, `${name}@${version}`])
+    const node = join(folder, 'node_modules', name, 'bin/node')
+    const { status, stderr } = spawnSync(node, [program, '--help'], { env, encoding: 'utf8' })
+    is(status, 1)
+    const { engines } = JSON.parse(readFileSync(join(root, 'packages/server/package.json'), 'utf8'))
+    match(stderr, `needs Node.js ${engines.node.slice(2)} or newer, but ${node} is v${version}`)
+  }
 })
 
 test.run()

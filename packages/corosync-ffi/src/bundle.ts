@@ -2,14 +2,10 @@
 // The bundle then contains koffi's native addon. The rest of koffi only searches for this addon, and is left out.
 
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type koffi from 'koffi'
 import { setKoffiLoader } from './library.ts'
-
-// Bundled CommonJS packages, such as fastify, load Node's own modules with `require`, which an ES module lacks.
-globalThis.require ??= createRequire(import.meta.url)
 
 setKoffiLoader(() => loadAddon(addonBytes()))
 

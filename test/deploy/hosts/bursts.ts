@@ -1,9 +1,9 @@
 // Bursts of valid requests restart no node, although all nodes work on them for longer than `WatchdogSec=`.
 
 import { join } from 'node:path'
-import { build } from 'esbuild'
 import { equal, is, match } from 'uvu/assert'
 import { root } from '../../../scripts/root.ts'
+import { buildFromSources } from '../../support/deploy/build.ts'
 import { home } from '../../support/deploy/host.ts'
 import { host, hostSuite, installCluster, until, untilReady } from './set-up.ts'
 
@@ -67,18 +67,8 @@ test('transactions that copy large values restart no node', async () => {
 
 /** Runs costly-service.ts with a copy of the package's unit, and with its Node.js. */
 async function startCostly(): Promise<void> {
-  const { outputFiles } = await build({
-    entryPoints: [join(root, 'test/deploy/hosts/costly-service.ts')],
-    conditions: ['@quorate/source'],
-    bundle: true,
-    write: false,
-    platform: 'node',
-    target: 'node20',
-    format: 'esm',
-    loader: { '.node': 'binary' },
-    inject: [join(root, 'packages/corosync-ffi/src/bundle.ts')],
-  })
-  for (const id of ids) host(id).write('/opt/costly.mjs', outputFiles[0]?.text ?? '')
+  const build = await buildFromSources(join(root, 'test/deploy/hosts/costly-service.ts'), 'costly')
+  for (const id of ids) host(id).write('/opt/costly.mjs', build)
   await onAll(`sed -E -e '/^(Wants|EnvironmentFile)=/d' -e 's,(Directory=|/var/lib/|/run/)quorate,\\1costly,g' \\
       -e 's,^ExecStart=.*,ExecStart=${node} /opt/costly.mjs,' /lib/systemd/system/quorate.service >/etc/systemd/system/costly.service
     systemctl daemon-reload; systemctl start costly`)

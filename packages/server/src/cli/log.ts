@@ -1,17 +1,10 @@
 // The log of a node: text for people, or one JSON object per line.
 
-import { fstatSync } from 'node:fs'
 import { destination, type Logger, pino } from 'pino'
 import { formatFor, plain } from './command-line/text.ts'
+import { isJournal } from './host/journal.ts'
 
 export type LogFormat = 'text' | 'json'
-
-/** True if systemd has connected stdout to its journal. See `$JOURNAL_STREAM` in systemd.exec(5). */
-export function isJournal(): boolean {
-  // For `bigint`, see `openStdout`.
-  const { dev, ino } = fstatSync(process.stdout.fd, { bigint: true })
-  return process.env['JOURNAL_STREAM'] === `${dev}:${ino}`
-}
 
 /** @param format default: text in the journal and at a terminal, and otherwise JSON */
 export async function openLog(format?: LogFormat): Promise<Logger> {

@@ -1,40 +1,92 @@
 // Bundles a service into one file for Linux hosts, on whichever system it is developed.
 
 import { execFile } from 'node:child_process'
-import { chmodSync, existsSync, readFileSync } from 'node:fs'
-import { createRequire } from 'node:module'
-import { join, resolve } from 'node:path'
+import { createHash } from 'node:crypto'
+import { chmodSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { createRequire, isBuiltin } from 'node:module'
+import { dirname, extname, join, parse, resolve } from 'node:path'
+import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
-import { type BuildOptions, build } from 'esbuild'
+import { type BuildOptions, build, type Plugin } from 'esbuild'
+import { ownBuildGlobal } from './own-build.ts'
 
 /** Prefers the Node.js of Quorate's Debian package, because Debian 12's own is too old. `env` expands the variable. */
-const shebang = `#!/usr/bin/env -S PATH=/usr/lib/quorate/node/bin:\${PATH} node`
+const defaultShebang = `#!/usr/bin/env -S PATH=/usr/lib/quorate/node/bin:\${PATH} node`
 
 /**
- * Writes a service with its dependencies, the web page and the native code for x64 and arm64 into one ES module.
+ * Writes a service with its dependencies, the web page and the native code for x64 and arm64 into one ES module. The
+ * module loads no other code, except the built-in modules of Node.js.
  *
+ * @param options `nodePaths` replaces the download of the native code
  * @throws {Error} the code does not compile, or npm cannot download the native code
  */
 export async function buildService(
   entry: string,
   outfile: string,
-  options: Pick<BuildOptions, 'conditions'> = {},
+  options: Pick<BuildOptions, 'conditions' | 'nodePaths'> = {},
 ): Promise<void> {
+  const shebang = /^#!.*/.exec(readFileSync(entry, 'utf8'))?.[0] ?? defaultShebang
+  const prologue = fileURLToPath(new URL(`prologue${extname(import.meta.url)}`, import.meta.url))
   const loader = createRequire(import.meta.url).resolve('@quorate/corosync-ffi/bundle')
-  await build({
+  const imports = [prologue, loader, resolve(entry)].map(
+    (path, place) => `import * as m${place} from ${JSON.stringify(path)}`,
+  )
+  const { outputFiles } = await build({
     ...options,
-    entryPoints: [entry],
-    outfile,
+    // esbuild drops an unused module if its package.json has `sideEffects: false`.
+    stdin: { contents: `${imports.join('\n')}\nObject.freeze([m0, m1, m2])`, resolveDir: '.' },
+    write: false,
     bundle: true,
     platform: 'node',
     target: 'node20',
+    // Only this format has a top-level `await`. The next three options remove all other syntax of modules.
     format: 'esm',
+    plugins: [requireBuiltins],
+    define: { 'import.meta': '__importMeta' },
+    supported: { 'dynamic-import': false },
     loader: { '.node': 'binary' },
-    inject: [loader],
-    nodePaths: await downloadAddons(join(loader, '../../package.json')),
-    banner: { js: readFileSync(entry, 'utf8').startsWith('#!') ? '' : shebang },
+    nodePaths: options.nodePaths ?? (await downloadAddons(join(loader, '../../package.json'))),
   })
+  mkdirSync(dirname(outfile), { recursive: true })
+  writeFileSync(outfile, formatFile(shebang, parse(outfile).name, `${outputFiles[0]?.text}`))
   chmodSync(outfile, 0o755)
+}
+
+const requireBuiltins: Plugin = {
+  name: 'require built-in modules',
+  setup({ onResolve, onLoad }) {
+    const namespace = 'built-in'
+    onResolve({ filter: /^[\w:/]+$/ }, ({ path, kind }) =>
+      kind === 'import-statement' && isBuiltin(path) ? { path, namespace } : undefined,
+    )
+    onLoad({ filter: /./, namespace }, ({ path }) => ({ contents: `module.exports = require('${path}')` }))
+  },
+}
+
+/**
+ * Wraps the code in a string, so that Node.js 12 can parse the file, and say that it is too old. Code that runs from a
+ * string also has no `import()`. Stack traces have the line numbers of the file.
+ */
+function formatFile(shebang: string, name: string, code: string): string {
+  const id = createHash('sha256').update(code).digest('hex').slice(0, 8)
+  const head = `${shebang}
+import { createRequire } from 'module'
+import { fileURLToPath } from 'url'
+import { runInThisContext } from 'vm'
+const [major, minor] = process.versions.node.split('.').map(Number)
+if (major < 20 || (major === 20 && minor < 19)) {
+  console.error('This build needs Node.js 20.19 or newer, but ' + process.execPath + ' is ' + process.version + ". Install a newer one, or Quorate's Debian package")
+  process.exit(1)
+}
+const path = fileURLToPath(import.meta.url)
+globalThis.${ownBuildGlobal} = { id: '${id}', name: ${JSON.stringify(name)}, path, isLoading: true }
+const failUnsettled = () => { process.exitCode = 13 }
+process.on('beforeExit', failUnsettled)
+runInThisContext(\`(async (require, __importMeta) => { 'use strict';`
+  const options = `{ filename: path, lineOffset: ${head.split('\n').length - 1} }`
+  return `${head}
+${code.replaceAll(/\\|`|\$\{/g, '\\$&')}})\`, ${options})(createRequire(path), import.meta).then(() => process.off('beforeExit', failUnsettled))
+`
 }
 
 /**

@@ -1,0 +1,28 @@
+import { test } from 'uvu'
+import { equal } from 'uvu/assert'
+import { parseSettings } from './settings.ts'
+
+test('variables have the values that systemd gives them', () => {
+  const text = String.raw`# COMMENT=1
+;ALSO=1
+export SHELL_ONLY=1
+  BARE = a #b $c "d"\\e${'  '}
+CONTINUED=one \
+two
+SINGLE='a\n
+B=2'
+DOUBLE="a\"b\n\$"
+EMPTY=
+TWICE=first
+TWICE=last`
+  equal(parseSettings(text), {
+    BARE: 'a #b $c "d"\\e',
+    CONTINUED: 'one two',
+    SINGLE: 'a\\n\nB=2',
+    DOUBLE: 'a"b\\n$',
+    EMPTY: '',
+    TWICE: 'last',
+  })
+})
+
+test.run()
