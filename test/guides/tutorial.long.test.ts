@@ -169,8 +169,10 @@ async function failToInstall(command: string, reason: RegExp): Promise<void> {
   match(stderr, reason)
 }
 
-test('a build that is too old for the data is replaced by the one before', async () => {
+test('a build that is too old for the data is rejected, or else replaced by the one before', async () => {
   await buildOther("import { service } from './v1.ts'\nawait serve(service)")
+  await failToInstall('./other.mjs install', /already runs version 2/)
+  await host(2).run('systemctl stop tickets')
   await failToInstall('./other.mjs install', /does not start: .*version.*\nThe old build runs again/)
   await checkWorks()
 })

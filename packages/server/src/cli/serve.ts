@@ -12,11 +12,13 @@ import { isLoopback } from '../adapters/http/listen.ts'
 import { openOperatorSocket } from '../adapters/http/operator-socket.ts'
 import { Tls } from '../adapters/tls/files.ts'
 import { drainBeforeStop } from '../admin/members/drains.ts'
+import { countCrashes } from '../admin/status/crashes.ts'
 import { watchDisk } from '../admin/status/disk.ts'
 import { type NodeOptions, openNode } from '../node/node.ts'
 import { limitGarbage } from '../overload/garbage.ts'
 import { cliName, setCliName } from '../service/cli-name.ts'
 import type { Service } from '../service/define-service.ts'
+import { ownBuild } from './build/own-build.ts'
 import { duration } from './command-line/duration.ts'
 import {
   CliError,
@@ -31,7 +33,8 @@ import {
   wholeNumber,
 } from './command-line/index.ts'
 import { defaultSocket } from './command-line/nodes.ts'
-import { isJournal, type LogFormat, openLog } from './log.ts'
+import { isJournal } from './host/journal.ts'
+import { type LogFormat, openLog } from './log.ts'
 import { SavedData } from './playground/saved-data.ts'
 import { servePlayground } from './playground/serve.ts'
 import { type Disks, openMemoryStage } from './playground/stage.ts'
@@ -101,6 +104,9 @@ interface Options extends DevOption {
  * await serve(defineService({ machine, commands: { add: 'client' } }), { port: 8085 })
  * ```
  *
+ * The promise resolves when the verb has finished, or the node has stopped. If something still keeps the process alive,
+ * such as a database client, it exits after 0.5 s for a verb, and after 5 s for a node.
+ *
  * @param program by default, the binary has the name of the machine, and listens on port 8080
  */
 export function serve<M extends Machine>(
@@ -119,12 +125,27 @@ export async function serve(
   const program = 'machine' in given ? addDefaults(given, options) : given
   const { name, port, group = name, directPort = port + (port > 55_535 ? -10_000 : 10_000) } = program
   setCliName(name)
+  if (ownBuild !== undefined) ownBuild.isLoading = false
   const { io, catchSignals, setExitCode } = openProcessIo()
   // A node has its own signal handlers.
-  const cli = serveCommand(program).hook('preSubcommand', catchSignals)
-  addVerbs(cli, program.service({ ...cli.opts(), port }), { port, group, directPort }, io)
+  const service: typeof program.service = (given) => addBuildId(program.service(given))
+  const cli = serveCommand({ ...program, service }).hook('preSubcommand', catchSignals)
+  let cleanUpMs = 500
+  cli.hook('preAction', (root, command) => {
+    if (command === root) cleanUpMs = 5_000
+  })
+  addVerbs(cli, service({ ...cli.opts(), port }), { port, group, directPort }, io)
   setExitCode(await runWithIo(cli, process.argv.slice(2), io))
+  // A pager may not have read all output yet.
+  const isWritten = (): boolean => process.stdout.writableLength + process.stderr.writableLength === 0
+  setInterval(() => isWritten() && process.exit(), cleanUpMs).unref()
 }
+
+/** Lets `status` tell two builds apart, even if they have the same version. */
+const addBuildId = (service: Service): Service =>
+  ownBuild === undefined
+    ? service
+    : { ...service, build: service.build === undefined ? ownBuild.id : `${service.build}+${ownBuild.id}` }
 
 function addDefaults(service: Service, program: Partial<ServiceCli<Machine>>): ServiceCli<Machine> {
   const { name = service.machine.name, port = 8080, description = `The service ${name}.` } = program
@@ -302,8 +323,11 @@ async function runOne<M extends Machine>(
     await using _ = operator === undefined ? null : await openOperatorSocket(node.app, operator)
     const socket = operator === undefined ? '' : `; operator socket: ${operator}`
     log.info(`Node ${node.service.nodeid} listens on ${url}${socket}`)
+    const crashes = countCrashes(process.env['RUNTIME_DIRECTORY'], ownBuild !== undefined)
+    node.service.addProblems(crashes.findProblems, { scope: 'node' })
     const systemd = notifySystemd(node.replica)
     await untilEnd(node.replica, interrupted)
+    crashes.reset()
     await drainBeforeStop(node.replica, { timeoutMs: drainTimeout, hurry: interruption(sameSignalMs) }, log)
     systemd.stopping()
   } finally {

@@ -77,7 +77,7 @@ export function addVerbs(cli: Command, service: Service, options: VerbOptions, i
       printEach(command, shell, (calls) => calls.watch(name, parseInput(input), { onStartOver })),
   )
   operatorCommands(cli, shell)
-  installCommands(cli, shell, directPort)
+  installCommands(cli, shell, directPort, { machineVersion: service.machine.version, version: service.build })
   addConventions(cli, service.build)
   cli.hook('preSubcommand', rejectNodeOptions)
 }

@@ -52,6 +52,8 @@ export function checkQuota(
 
 /** Another service of the cluster, as one of its nodes describes it. */
 export interface OtherGroup {
+  /** The node that runs the service. */
+  readonly node: number
   readonly group: string
   /** Name of its CLI. */
   readonly cli: string

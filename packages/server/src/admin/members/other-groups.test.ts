@@ -24,7 +24,13 @@ test("a node learns the voters of services that its host does not run, and never
   await using third = await open('mail', 3, [2, 3])
   const listVoters = () => `${own.service.otherGroups?.map(({ voters }) => voters.join('+'))}`
   await until(() => listVoters() === '2+3,2+3')
-  equal(own.service.otherGroups?.[0], { group: 'mail', cli: 'quorate', policy: 'majority', voters: [2, 3] })
+  equal(own.service.otherGroups?.[0], {
+    node: 2,
+    group: 'mail',
+    cli: 'quorate',
+    policy: 'majority',
+    voters: [2, 3],
+  })
 
   await second.replica.ready()
   await second.replica.changeVoters({ remove: [3] })

@@ -74,7 +74,8 @@ export class OtherGroups {
     } else if (event.type === 'message') {
       const { data } = announcement.safeParse(parseJson(new TextDecoder().decode(event.bytes)))
       const member = formatMember(event.from)
-      if (data !== undefined && this.#members.has(member)) this.#members.set(member, data)
+      if (data !== undefined && this.#members.has(member))
+        this.#members.set(member, { node: event.from.nodeid, ...data })
     }
   }
 }

@@ -2,10 +2,18 @@
 
 import { type FencingOutcome, ServiceError } from '@quorate/client'
 import { pause } from '@quorate/client/base'
-import { CliError, type Command, InvalidArgumentError, plain } from '../command-line/index.ts'
+import {
+  CliError,
+  type Command,
+  InvalidArgumentError,
+  Option,
+  plain,
+  UsageError,
+} from '../command-line/index.ts'
+import { listServices } from '../host/services.ts'
 import { GroupClient } from './group-client.ts'
 import { findNode } from './node.ts'
-import { type Shell, withClient } from './shell.ts'
+import { forShell, type Shell, unlessAborted, withClient } from './shell.ts'
 
 const notes = `
 Only for a group with the policy votequorum. Run it on the surviving host, once the other one was switched
@@ -28,22 +36,69 @@ export function fencedCommand(cli: Command, shell: Shell): void {
     .description('report that a node was switched off, so that the other of two nodes continues')
     .argument('<node>', 'node id or host name')
     .option('--at <time>', 'time of the fencing, in seconds since 1970; default: now', parseTime)
+    .addOption(
+      new Option(
+        '--all',
+        'report to all services on this host, because the whole host was switched off',
+      ).conflicts('json'),
+    )
     .option('--json', 'print the response as JSON')
     .addHelpText('after', notes)
-    .action((given, { at, json }, self) => {
-      const atMs = at ?? Date.now()
-      return withClient(GroupClient, self, shell, async (client) => {
-        const node = await findNode(client, given)
-        const outcome = await report(client, { node, atMs }, shell)
-        if (json) await shell.out(JSON.stringify({ node, ...outcome }))
-        else if (outcome.obstacle === null) await shell.out(describeSuccess(node, outcome))
-        if (outcome.obstacle === null) return
-        const text = plain(`The report does not let the group continue. ${outcome.obstacle}`)
-        if (at === undefined) throw new CliError(1, text)
-        shell.problem(text)
-      })
+    .action((given, { at, all, json }, self) => {
+      const fencing = { given, atMs: at ?? Date.now(), isAlert: at !== undefined, json }
+      if (!all) return withClient(GroupClient, self, shell, (client) => reportTo(client, fencing, shell))
+      if (self.getOptionValueSource('url') === 'cli') throw new UsageError('--all cannot be used with --url.')
+      return unlessAborted(shell.signal, () => reportToAll(fencing, shell))
     })
   shell.addConnectionOptions(command)
+}
+
+interface Fencing {
+  /** Node id or host name. */
+  readonly given: string
+  readonly atMs: number
+  readonly isAlert: boolean
+  readonly json: boolean | undefined
+}
+
+async function reportTo(
+  client: GroupClient,
+  { given, atMs, isAlert, json }: Fencing,
+  shell: Shell,
+): Promise<void> {
+  const node = await findNode(client, given)
+  const outcome = await report(client, { node, atMs }, shell)
+  if (json) await shell.out(JSON.stringify({ node, ...outcome }))
+  else if (outcome.obstacle === null) await shell.out(describeSuccess(node, outcome))
+  if (outcome.obstacle === null) return
+  const text = plain(`The report does not let the group continue. ${outcome.obstacle}`)
+  if (!isAlert) throw new CliError(1, text)
+  shell.problem(text)
+}
+
+/** The reports are concurrent, so that a service that fails or waits delays no other. */
+async function reportToAll(fencing: Fencing, host: Shell): Promise<void> {
+  const services = listServices()
+  if (services.length === 0) throw new CliError(1, 'No service is installed on this host. Leave out --all')
+  const reports = services.map(async ({ name, group, url }): Promise<boolean> => {
+    const shell: Shell = {
+      ...host,
+      name,
+      group,
+      out: (line) => host.out(`${name}: ${line}`),
+      problem: (line) => host.problem(`${name}: ${line}`),
+    }
+    await using client = new GroupClient({ urls: [url], webSocket: false })
+    try {
+      if ((await client.status()).voters.policy === 'votequorum') await reportTo(client, fencing, shell)
+      else await shell.out('The group has the policy majority, and needs no report')
+      return true
+    } catch (error) {
+      shell.problem(plain((forShell(error, shell) as Error).message))
+      return false
+    }
+  })
+  if ((await Promise.all(reports)).includes(false)) throw new CliError(1)
 }
 
 const describeSuccess = (node: number, { wasWorking }: FencingOutcome): string =>

@@ -17,6 +17,7 @@ import { upgradeCommands } from './upgrade.ts'
 
 export { addConventions, findCommand } from '../command-line/conventions.ts'
 export { duration, durationUpTo } from '../command-line/duration.ts'
+export { describeStrays, isSandboxed, listAdmissions } from '../host/corosync-access.ts'
 export {
   corosyncPaths,
   findOwnEntry,
@@ -27,6 +28,7 @@ export {
 } from '../host/corosync-conf.ts'
 export { execute } from '../host/execute.ts'
 export { readIfExists, replaceFile } from '../host/files.ts'
+export { type HostService, listServices } from '../host/services.ts'
 export { findServiceProblem, hasServiceUnit, unresponsive } from '../host/unit-state.ts'
 export { listSettings } from './config.ts'
 export { Failover } from './failover.ts'

@@ -14,7 +14,7 @@ export function readUnit(name: string): Readonly<Record<string, string>> | null 
   const lines = ask(
     'systemctl',
     'show',
-    '--property=LoadState,ActiveState,SubState,NRestarts,StatusText,Job',
+    '--property=LoadState,ActiveState,SubState,NRestarts,StatusText,Job,MainPID',
     `${name}.service`,
   ).split('\n')
   const state = Object.fromEntries(lines.map((line) => line.split(/=(.*)/)))

@@ -1,8 +1,9 @@
-// The commands `install` and `uninstall`, with which the one-file build of a service sets itself up on a host.
+// The commands `install`, `rollback` and `uninstall`, with which the one-file build of a service sets itself up on a host.
 
-import { readFileSync, realpathSync } from 'node:fs'
-import { fileURLToPath } from 'node:url'
+import { existsSync, readFileSync, renameSync, rmSync } from 'node:fs'
+import { ServiceError, type Status } from '@quorate/client'
 import { pause } from '@quorate/client/base'
+import { ownBuild } from '../../build/own-build.ts'
 import { CliError, type Command, plain } from '../../command-line/index.ts'
 import { defaultSocket } from '../../command-line/nodes.ts'
 import { readIfExists, replaceFile } from '../../host/files.ts'
@@ -10,19 +11,26 @@ import { readUnit } from '../../host/unit-state.ts'
 import { GroupClient } from '../group-client.ts'
 import { noteInterruption, type Shell } from '../shell.ts'
 import { describeUpgrade, waitForSwitch } from '../upgrade.ts'
-import { type Files, formatFiles, type InstalledService, locateFiles } from './files.ts'
+import { formatFiles, type InstalledService, locateFiles } from './files.ts'
 import {
   addUser,
+  checkAccess,
   checkCluster,
   checkOwnership,
-  isAdmittedByConfig,
-  readFiles,
+  listRemainingAccess,
   removeService,
   writeFiles,
 } from './host.ts'
 import { restartService, type Start } from './restart.ts'
 
-export function installCommands(cli: Command, shell: Shell, directPort: number): void {
+/** The build that this process runs. */
+export interface BuildVersions {
+  readonly machineVersion: number
+  /** As `NodeReport.version` shows it. */
+  readonly version: string | undefined
+}
+
+export function installCommands(cli: Command, shell: Shell, directPort: number, own: BuildVersions): void {
   const service = { name: shell.name, group: shell.group, directPort }
   const paths = locateFiles(service)
   const notes = `
@@ -30,23 +38,51 @@ Run it as root on one host after the other. It creates the user ${service.name},
 ${paths.cli}, and a sandboxed unit that keeps its data in ${paths.data}. The hosts connect to each
 other on TCP port ${directPort}. Put settings such as QUORATE_PORT and QUORATE_DIRECT_PORT into ${paths.settings}.
 
+With its access to Corosync, the user can read and change all groups, and admit other users. Unless Corosync
+runs in a sandbox, it can also become root. The first installation then needs --allow-root-access.
+
 If the group exists, the command waits until the node has caught up. If the new build fails to start, the old
 one is put back, unless that fails too. Both cases exit with 1. It is safe to repeat the command. It restarts
-no node that the group needs because other voters are away.`
+no node that the group needs because other voters are away. It keeps the old build for "${service.name} rollback".`
+  const rollbackNotes = `
+Run it as root on one host after the other. It works like "install" of the previous build, so a second rollback
+undoes the first. It changes nothing if the group already runs a version that the previous build lacks.`
+
+  async function run(allowsRoot: boolean, json: boolean | undefined): Promise<void> {
+    const start = await install(service, own, allowsRoot, shell)
+    const text =
+      start.state === 'ready'
+        ? `The node is up to date. ${await describeGroup(shell)}`
+        : `The group starts once these nodes run the service, too: ${start.missing.join(', ')}.`
+    await shell.out(json ? JSON.stringify(start) : `Installed ${service.name} ${own.version}. ${text}`)
+  }
 
   cli.commandsGroup('Commands for this host:')
   cli
     .command('install')
     .description('install or upgrade this build as a systemd unit, and start it')
+    .option(
+      '--allow-root-access',
+      'install although the user of the service can become root through Corosync',
+    )
     .option('--json', 'print the result as JSON')
     .addHelpText('after', notes)
-    .action(async ({ json }) => {
-      const start = await install(service, shell)
-      const text =
-        start.state === 'ready'
-          ? `The node is up to date. ${await describeGroup(shell)}`
-          : `The group starts once these nodes run the service, too: ${start.missing.join(', ')}.`
-      await shell.out(json ? JSON.stringify(start) : `Installed ${service.name}. ${text}`)
+    .action(({ allowRootAccess = false, json }) => run(allowRootAccess, json))
+
+  cli
+    .command('rollback')
+    .description('go back to the build that this host ran before')
+    .option('--json', 'print the result as JSON')
+    .addHelpText('after', rollbackNotes)
+    .action(({ json }) => {
+      // The installed CLI passes this command to the previous build.
+      if (ownBuild?.path === paths.previous) return run(false, json)
+      throw new CliError(
+        1,
+        existsSync(paths.previous)
+          ? `Only the installed command can go back. Run "${paths.cli} rollback"`
+          : 'This host has no previous build. Copy one to it, and run its command "install"',
+      )
     })
 
   cli
@@ -57,10 +93,7 @@ no node that the group needs because other voters are away.`
     .action(async ({ json }) => {
       await checkOwnership(service)
       await removeService(service)
-      if (await isAdmittedByConfig(service))
-        shell.problem(
-          `Corosync admits the user ${service.name} until its next restart or reload. To reload it on all hosts, run "corosync-cfgtool -R"`,
-        )
+      for (const warning of await listRemainingAccess(service)) shell.problem(plain(warning))
       const text = `${service.name} is not installed any more. Its data stays in ${paths.data}.`
       await shell.out(json ? JSON.stringify({ data: paths.data }) : text)
     })
@@ -70,21 +103,29 @@ no node that the group needs because other voters are away.`
 /** @throws {CliError} the host cannot take the service, or its node does not get ready */
 async function install(
   service: InstalledService,
+  own: BuildVersions,
+  allowsRoot: boolean,
   shell: Shell,
 ): Promise<Extract<Start, { state: 'ready' | 'bootstrap' }>> {
   const { name } = service
   const paths = locateFiles(service)
-  const files = { [paths.build]: readOwnBuild(), ...formatFiles(service, process.execPath) }
+  const build = readOwnBuild()
   await checkOwnership(service)
   await checkCluster(service)
-  if (readUnit(name)?.['ActiveState'] === 'active') await checkOtherVoters(shell)
+  const newAccess = checkAccess(service, allowsRoot)
+  if (readUnit(name)?.['ActiveState'] === 'active') await checkGroup(own, shell)
   await addUser(service)
-  const previous = savePrevious(service)
+  if (newAccess !== null) shell.problem(newAccess)
+  const generated = formatFiles(service, process.execPath)
+  if (`${readIfExists(paths.cli)}` !== generated[paths.cli])
+    shell.problem(`The service uses Node.js ${process.version} from ${process.execPath}`)
   using _ = noteInterruption(shell, 'The installation is not complete. Repeat this command')
-  await writeFiles(service, files)
+  keepInstalled(service, build)
+  await writeFiles(service, { [paths.build]: build, ...generated })
+  if (process.execPath !== paths.spareNode) rmSync(paths.spareNode, { force: true })
   const start = await restartService(shell)
   if (start.state === 'failed') {
-    const outcome = await rollBack(service, previous, files, shell)
+    const outcome = await putBack(service, build, shell)
     const reason = plain(`The new build does not start: ${start.reason}`)
     throw new CliError(1, `${reason}\n${outcome}. See "journalctl --unit=${name}"`)
   }
@@ -95,8 +136,7 @@ async function install(
 
 /** @throws {CliError} this process does not run from one file */
 function readOwnBuild(): string {
-  const path = fileURLToPath(import.meta.url)
-  if (path === realpathSync(process.argv[1] ?? '.')) return readFileSync(path, 'utf8')
+  if (ownBuild !== undefined) return readFileSync(ownBuild.path, 'utf8')
   throw new CliError(
     1,
     'Only the file that "npm run build" writes can be installed. Run this command with it',
@@ -109,48 +149,68 @@ const connectOwnNode = ({ group }: Shell): GroupClient =>
 /** Time in which a node that has just been upgraded reports that it is ready, in milliseconds. */
 const reportMs = 5_000
 
-/** @throws {CliError} the group depends on this node, because other voters are away */
-async function checkOtherVoters(shell: Shell): Promise<void> {
+/** @throws {CliError} the build cannot work in the group, or the group depends on this node */
+async function checkGroup(own: BuildVersions, shell: Shell): Promise<void> {
   await using client = connectOwnNode(shell)
   for (const endMs = performance.now() + reportMs; ; await pause(250, shell.signal)) {
     shell.signal.throwIfAborted()
-    const { node: own, nodes, voters, quorum } = await client.status()
-    const others = nodes.filter(({ node }) => node !== own && voters.nodeids.includes(node))
+    const status = await client.status().catch((error) => {
+      // A node that keeps crashing must not prevent its own repair.
+      if (error instanceof ServiceError && error.code === 'unavailable') return null
+      throw error
+    })
+    if (status === null) return
+    checkBuild(own, status, shell)
+    const { node: self, nodes, voters, quorum } = status
+    const others = nodes.filter(({ node }) => node !== self && voters.nodeids.includes(node))
     const away = others.filter(({ state }) => state !== 'ready').map(({ node }) => node)
     if (!quorum || away.length === 0 || 2 * (others.length - away.length) > voters.nodeids.length) return
     if (performance.now() > endMs)
       throw new CliError(
         1,
-        `A restart would stop the group, because these voters are not ready: ${away.join(', ')}. Bring them back. To install anyway, first run "systemctl stop ${shell.name}"`,
+        `A restart would stop the group, because these voters are not ready: ${away.join(', ')}. Bring them back. ${overrule(shell)}`,
       )
   }
 }
 
-/** Returns the files to which a failed upgrade returns. They are on disk, because the command may be interrupted. */
-function savePrevious(service: InstalledService): Files | null {
-  const { previous } = locateFiles(service)
-  const saved = readIfExists(previous)
-  if (saved !== null) return JSON.parse(`${saved}`)
-  const files = readFiles(service)
-  if (files !== null) replaceFile(previous, JSON.stringify(files), 0o600)
-  return files
+const overrule = ({ name }: Shell): string => `To install anyway, first run "systemctl stop ${name}"`
+
+/** @throws {CliError} the build is too old for the data, or it is new on this host and crashes on another */
+function checkBuild({ machineVersion, version }: BuildVersions, status: Status, shell: Shell): void {
+  if (machineVersion < status.upgrade.machineVersion)
+    throw new CliError(
+      1,
+      `The group already runs version ${status.upgrade.machineVersion}, and the build ${version} has only version ${machineVersion}. Install a corrected build of the newer version`,
+    )
+  const same = status.nodes.filter((each) => each.version === version)
+  const crashing = same.find(({ problems }) => problems.some(({ code }) => code === 'crashes'))
+  if (crashing !== undefined && !same.some(({ node }) => node === status.node))
+    throw new CliError(
+      1,
+      `This build keeps crashing on node ${crashing.node}: see "${shell.name} status". ${overrule(shell)}`,
+    )
 }
 
-/** Tries the previous build. Only its start shows whether it can still open the data. Returns what has happened. */
-async function rollBack(
-  service: InstalledService,
-  previous: Files | null,
-  files: Files,
-  shell: Shell,
-): Promise<string> {
+/** Saves the build that `next` replaces. After an attempt that has not succeeded, the one before it stays saved. */
+function keepInstalled(service: InstalledService, next: string): void {
+  const { build, replaced } = locateFiles(service)
+  const working = readIfExists(replaced) ?? readIfExists(build)
+  if (working === null || `${working}` === next) rmSync(replaced, { force: true })
+  else replaceFile(replaced, working, 0o755)
+}
+
+/** Tries the replaced build. Only its start shows whether it can still open the data. Returns what has happened. */
+async function putBack(service: InstalledService, failed: string, shell: Shell): Promise<string> {
   const retry = 'systemd keeps trying to start the new build'
-  if (previous === null) return retry
+  const { build, replaced } = locateFiles(service)
+  if (!existsSync(replaced)) return retry
   shell.problem('The new build has failed. Trying the old one')
-  await writeFiles(service, previous)
+  renameSync(replaced, build)
   const start = await restartService(shell)
   if (start.state !== 'failed')
     return `The old build runs again${start.state === 'blocked' ? plain(`, but its node is ${start.reason}`) : ''}`
-  await writeFiles(service, files)
+  keepInstalled(service, failed)
+  replaceFile(build, failed, 0o755)
   return `${plain(`Neither does the old one: ${start.reason}`)}\n${retry}`
 }
 

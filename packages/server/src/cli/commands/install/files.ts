@@ -2,6 +2,8 @@
 
 import { quote } from '../../command-line/index.ts'
 import { defaultSocket } from '../../command-line/nodes.ts'
+import { formatMark } from '../../host/services.ts'
+import { locateSettings } from '../../host/settings.ts'
 
 export interface InstalledService {
   /** Name of the CLI, the units and the user. */
@@ -11,24 +13,35 @@ export interface InstalledService {
   readonly directPort: number
 }
 
-type FileName = 'home' | 'build' | 'previous' | 'cli' | 'unit' | 'stopUnit' | 'access' | 'settings' | 'data'
+type FileName =
+  | 'home'
+  | 'build'
+  | 'previous'
+  | 'replaced'
+  | 'spareNode'
+  | 'cli'
+  | 'unit'
+  | 'stopUnit'
+  | 'access'
+  | 'settings'
+  | 'data'
 
 export const locateFiles = ({ name, group }: InstalledService): Readonly<Record<FileName, string>> => ({
   home: `/usr/local/lib/${name}`,
   build: `/usr/local/lib/${name}/${name}.mjs`,
-  /** Has the files of the last working installation, until the unit has become ready. */
-  previous: `/usr/local/lib/${name}/previous.json`,
+  /** The build to which a failed installation returns. Once the node is ready, the unit renames it to `previous`. */
+  replaced: `/usr/local/lib/${name}/${name}.replaced.mjs`,
+  /** The build to which `rollback` returns. */
+  previous: `/usr/local/lib/${name}/${name}.previous.mjs`,
+  /** debian/quorate.prerm leaves a copy of the package's Node.js here. */
+  spareNode: `/usr/local/lib/${name}/node`,
   cli: `/usr/local/bin/${name}`,
   unit: `/etc/systemd/system/${name}.service`,
   stopUnit: `/etc/systemd/system/${name}-stop.service`,
   access: `/etc/corosync/uidgid.d/${name}`,
-  settings: `/etc/default/${name}`,
+  settings: locateSettings(name),
   data: `/var/lib/${group}`,
 })
-
-/** A line in each generated file. A file without it belongs to somebody else. */
-export const formatMark = (name: string): string =>
-  `# Written by "${name} install", which replaces this file.`
 
 /** Contents by path. */
 export type Files = Readonly<Record<string, string>>
@@ -41,7 +54,12 @@ export function formatFiles(service: InstalledService, node: string): Files {
   return {
     [paths.cli]: `#!/bin/sh
 ${mark}
-exec ${quote([node])} --max-semi-space-size=16 ${paths.build} "$@"
+node=${quote([node])}
+[ -e "$node" ] || [ ! -e ${paths.spareNode} ] || node=${paths.spareNode}
+build=${paths.build}
+# The previous build installs itself, because the current one may crash.
+[ "$1" != rollback ] || [ ! -e ${paths.previous} ] || build=${paths.previous}
+exec "$node" --max-semi-space-size=16 "$build" "$@"
 `,
     [paths.access]: `${mark}
 uidgid {
@@ -66,13 +84,14 @@ Environment=NODE_ENV=production QUORATE_STORAGE=${paths.data} QUORATE_OPERATOR=$
 Environment=QUORATE_DIRECT_PORT=${directPort}
 EnvironmentFile=-${paths.settings}
 ExecStart=${paths.cli}
-ExecStartPost=+/bin/rm -f ${paths.previous}
+ExecStartPost=+/bin/sh -c '[ ! -e ${paths.replaced} ] || mv ${paths.replaced} ${paths.previous}'
 ExecReload=/bin/kill -HUP $MAINPID
 SyslogIdentifier=${name}
 StateDirectory=${group}
 StateDirectoryMode=0700
 RuntimeDirectory=${group}
 RuntimeDirectoryMode=0700
+RuntimeDirectoryPreserve=restart
 Restart=on-failure
 RestartSec=1s
 KillMode=mixed

@@ -4,11 +4,13 @@ import { existsSync, mkdirSync, readdirSync, realpathSync, rmSync, statSync } fr
 import { dirname } from 'node:path'
 import { CliError } from '../../command-line/index.ts'
 import { defaultSocket } from '../../command-line/nodes.ts'
+import { describeStrays, isSandboxed, listAdmissions } from '../../host/corosync-access.ts'
 import { corosyncPaths, readNodeList } from '../../host/corosync-conf.ts'
 import { execute } from '../../host/execute.ts'
 import { readIfExists, replaceFile } from '../../host/files.ts'
+import { formatMark } from '../../host/services.ts'
 import { hasServiceUnit, readUnit } from '../../host/unit-state.ts'
-import { type Files, formatFiles, formatMark, type InstalledService, locateFiles } from './files.ts'
+import { type Files, formatFiles, type InstalledService, locateFiles } from './files.ts'
 
 const fail = (message: string): never => {
   throw new CliError(1, message)
@@ -90,6 +92,23 @@ export async function checkCluster(service: InstalledService): Promise<void> {
     )
 }
 
+/**
+ * Returns what the operator must know about the access that the service's user is about to get; `null` if it has it
+ * already.
+ *
+ * @throws {CliError} the user could become root, and the operator has not allowed this
+ */
+export function checkAccess(service: InstalledService, allowsRoot: boolean): string | null {
+  if (existsSync(locateFiles(service).access)) return null
+  const { name } = service
+  const others = 'read and change all groups, and admit other users to Corosync'
+  if (isSandboxed(Number(readUnit('corosync')?.['MainPID']))) return `The user ${name} can ${others}`
+  if (allowsRoot) return `The user ${name} can become root, ${others}`
+  return fail(
+    `Corosync runs without a sandbox on this host, and writes any file for the users that it admits. So the user ${name} could become root. It could also ${others}. "quorate doctor" shows how to confine Corosync. To install anyway, add --allow-root-access`,
+  )
+}
+
 /** Creates the user of the service if it is missing, and lets the running Corosync admit it. */
 export async function addUser({ name }: InstalledService): Promise<void> {
   const options = ['--system', '--user-group', '--home-dir=/nonexistent', '--shell=/usr/sbin/nologin']
@@ -101,27 +120,26 @@ export async function addUser({ name }: InstalledService): Promise<void> {
 const setAccess = (uid: number, isAdmitted: boolean): Promise<string> =>
   execute('corosync-cmapctl', '-s', `uidgid.uid.${uid}`, 'u8', isAdmitted ? '1' : '0')
 
-/** Returns whether Corosync has read the user from uidgid.d. Only a reload of the whole cluster or a restart undoes this. */
-export async function isAdmittedByConfig({ name }: InstalledService): Promise<boolean> {
-  const user = await findUser(name)
-  if (user === null || !runsCorosync()) return false
-  return (await execute('corosync-cmapctl', 'uidgid.config.')).includes(`uidgid.config.uid.${user.uid} `)
-}
-
-/** Returns the installed files; `null` if one is missing. */
-export function readFiles(service: InstalledService): Files | null {
-  const paths = [locateFiles(service).build, ...listGenerated(service)]
-  if (!paths.every((path) => existsSync(path))) return null
-  return Object.fromEntries(paths.map((path) => [path, `${readIfExists(path)}`]))
+/** Returns a warning for each access to Corosync that remains after `removeService`. */
+export async function listRemainingAccess({ name }: InstalledService): Promise<string[]> {
+  if (!runsCorosync()) return []
+  const all = await listAdmissions(await execute('corosync-cmapctl', 'uidgid.'))
+  const strays = describeStrays(all)
+  // Corosync has read the user from uidgid.d, and protects this key.
+  const own = `Corosync admits the user ${name} until its next restart or reload. To reload it on all hosts, run "corosync-cfgtool -R"`
+  return [
+    ...(all.some((each) => each.name === name) ? [own] : []),
+    ...(strays === null ? [] : [`${strays.message}. ${strays.hint}`]),
+  ]
 }
 
 export async function writeFiles(service: InstalledService, files: Files): Promise<void> {
-  const { cli } = locateFiles(service)
+  const { cli, build } = locateFiles(service)
   // The user of the service must be able to enter new folders.
   process.umask(0o022)
   for (const [path, content] of Object.entries(files)) {
     mkdirSync(dirname(path), { recursive: true })
-    replaceFile(path, content, path === cli ? 0o755 : 0o644)
+    replaceFile(path, content, path === cli || path === build ? 0o755 : 0o644)
   }
   // This also reloads the units.
   await execute('systemctl', 'enable', `${service.name}.service`)

@@ -1,0 +1,24 @@
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'uvu'
+import { equal } from 'uvu/assert'
+import { temporaryFolder } from '../../../../../scripts/temporary-folder.ts'
+import { countCrashes } from './crashes.ts'
+
+const start = (folder: string): string[] =>
+  [...countCrashes(folder, false).findProblems()].map(({ message }) => `${/\d+/.exec(message)}`)
+
+test('the second crash is a problem, until a clean stop', () => {
+  const folder = temporaryFolder('crashes')
+  equal([start(folder), start(folder), start(folder), start(folder)], [[], [], ['2'], ['3']])
+  countCrashes(folder, false).reset()
+  equal([start(folder), start(folder)], [[], []])
+})
+
+test('old crashes and a damaged file count for nothing', () => {
+  const folder = temporaryFolder('crashes')
+  writeFileSync(join(folder, 'crashes'), `${Date.now() - 3_601_000} \0x`)
+  equal(start(folder), [])
+})
+
+test.run()
