@@ -2,7 +2,9 @@
 // asks this process to switch a host off, so the test decides when a fencing succeeds.
 
 import { type ChildProcess, execFileSync } from 'node:child_process'
+import { once } from 'node:events'
 import { chmodSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:net'
 import { dirname, join, resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type ClusterNode, CorosyncCluster, type Output } from '@quorate/testkit'
@@ -22,10 +24,6 @@ const folder = temporaryFolder('pacemaker')
 const file = (name: string): string => join(folder, name)
 /** The hosts get their own copies of these folders. */
 const ownFolders = ['/var/lib/pacemaker', '/var/log/pacemaker', '/usr/sbin', '/usr/lib/ocf', '/usr/local/bin']
-
-/** The user hacluster may be unable to read the sources. So the alert's `quorate` passes its call on to this process. */
-const alertsQuorate = `#!/bin/sh
-echo "$QUORATE_TOKEN_FILE $*" >${file('alert')}.$(hostname)`
 
 const fenceAgent = `#!/bin/sh
 while IFS== read -r name value; do [ "$name" = action ] && action=$value; done
@@ -75,7 +73,6 @@ class Host {
       )
     }
     this.#write('/usr/sbin/fence_test', fenceAgent)
-    this.#write('/usr/local/bin/quorate', alertsQuorate)
     this.#write('/usr/local/bin/alert_fenced', readFileSync('debian/pacemaker/alert_fenced', 'utf8'))
     this.#write('/usr/lib/ocf/resource.d/quorate/JobTag', readFileSync('debian/pacemaker/JobTag', 'utf8'))
   }
@@ -92,11 +89,7 @@ class Host {
     ]
     this.#programs = [
       this.node.spawn(process.execPath, [...quorate, ...serve], { stdio: 'ignore' }),
-      // The PATH of npm has another `quorate`.
-      this.node.spawn(pacemakerd, [], {
-        stdio: 'ignore',
-        env: { ...process.env, PATH: '/usr/local/bin:/usr/sbin:/usr/bin:/bin' },
-      }),
+      this.node.spawn(pacemakerd, [], { stdio: 'ignore' }),
     ]
   }
 
@@ -153,17 +146,14 @@ async function whereItRuns(): Promise<string> {
   return (await a.quorate('job', 'run', 'where', '--wait')).trim()
 }
 
-/** Returns the arguments with which the alert agent on the first host has called `quorate`. */
+/** Stands in for quorate-fenced.socket on the first host. Returns the arguments of `quorate` for the next report. */
 async function takeAlert(): Promise<string[]> {
-  const path = file('alert.node1')
-  await until(
-    'the alert agent has run',
-    async () => existsSync(path) && readFileSync(path, 'utf8').endsWith('\n'),
-  )
-  const [tokenFile, ...args] = readFileSync(path, 'utf8').trim().split(' ')
-  rmSync(path)
-  is(tokenFile, '/etc/quorate/fencer.token')
-  return [...args, '--token-file', file('token'), '--url', 'http://127.0.0.1:8090']
+  const path = a.node.path('/run/quorate-fenced')
+  await using server = createServer().listen({ path, writableAll: true })
+  const [connection] = await once(server, 'connection')
+  const [nodeid = '', time = ''] = `${await once(connection, 'data')}`.trim().split(' ')
+  connection.end('0\n')
+  return ['fenced', nodeid, '--at', time]
 }
 
 async function untilBothOnline(): Promise<void> {
@@ -187,7 +177,6 @@ test('two hosts begin a group with the policy votequorum', async () => {
     host.start()
   }
   await until('the group confirms a change', () => put(a, 'both'))
-  writeFileSync(file('token'), await a.quorate('token', 'create', 'pacemaker', '--role', 'fencer'))
   await until('Pacemaker takes its configuration', async () => {
     const args = ['--replace', '--scope', 'configuration', '--xml-text', configuration]
     return (await a.node.exec('cibadmin', args)).code === 0

@@ -229,7 +229,11 @@ test("on another owner's cluster, the package changes nothing, and the fix that 
 })
 
 test('systemd rates the sandboxes of the helpers as good', async () => {
-  for (const unit of ['quorate-nodelist@any.service', 'quorate-refresh.service']) {
+  for (const unit of [
+    'quorate-nodelist@any.service',
+    'quorate-fenced@any.service',
+    'quorate-refresh.service',
+  ]) {
     const report = await a.run(`systemd-analyze security ${unit}`)
     ok(Number(/Overall exposure level for \S+ ([\d.]+)/.exec(report)?.[1]) < 2, report)
   }

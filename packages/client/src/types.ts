@@ -587,6 +587,8 @@ export interface ClusterOperations {
   readonly queries: {
     /** Lists the join tokens of all hosts that are neither expired nor revoked. */
     tokens(input?: undefined): readonly JoinTokenInfo[]
+    /** Lists the services that run on other hosts of the cluster, but not on this node's host. */
+    absentServices(input?: undefined): readonly AbsentService[] | null
     /** Returns the hosts that have joined and left, as this node knows them. Only for other nodes. */
     roster(input: { readonly token: string }): {
       readonly added: readonly {
@@ -598,6 +600,14 @@ export interface ClusterOperations {
     }
   }
   readonly watches: object
+}
+
+/** A service of the cluster that does not run on a host. */
+export interface AbsentService {
+  /** Name of its CLI. */
+  readonly name: string
+  /** True if its group counts on this host's vote. */
+  readonly isVoter: boolean
 }
 
 /** An attempt of a run that has started on a node. */

@@ -61,21 +61,9 @@ test('a policy that is set too late stops the service with advice, and a restore
 test('pacemaker.md starts a group with the policy votequorum', async () => {
   await Promise.all(hosts.map((each) => each.run('apt purge quorate; rm -f /var/backups/quorate*')))
   await runCase('policy')
+  await runCase('alert')
   await untilReady()
   is(await readVoters(), '1,2 by votequorum')
-})
-
-test('`doctor` tries each part of the way that a report of fencing takes', async () => {
-  match(await doctor(1), /^warning +fencing .*no alert/m)
-  await host(1).run('pcs alert create id=quorate path=/usr/share/quorate/alert_fenced')
-  const file = '/etc/quorate/fencer.token'
-  await host(1).run(`umask 077; echo wrong >${file}`)
-  match(await doctor(1), /^FAILED +fencing .*Permission denied/m)
-  await host(1).run(`chown hacluster ${file}`)
-  match(await doctor(1), /^FAILED +fencing .*unknown/m)
-  for (const each of hosts)
-    await each.run(`quorate token create "pacemaker-$(hostname)" --role fencer >${file}`)
-  match(await doctor(1), /^ok +fencing /m)
 })
 
 test('a third host with another policy is told to change its own, and the others keep working', async () => {

@@ -23,6 +23,7 @@ import {
 } from '@quorate/server/commands'
 import { addConnectionOptions, quorate, withClient } from '../connection.ts'
 import { defaultPort } from '../port.ts'
+import { describeAbsence } from './absent-services.ts'
 import { ClusterClient } from './client.ts'
 import { hostPaths, leavingMs, totemSettings } from './conf.ts'
 import { readOwnClusterId } from './host.ts'
@@ -46,9 +47,9 @@ touch a corosync.conf that they did not create. In a cluster of pcs or Proxmox, 
 list automatically.`
 
 const joinNotes = `
-The host copies Corosync's configuration and key, and /etc/quorate/job-users. A host with the name and the
-address of a dead one takes its place. Other users can see the arguments of a command: on a shared host,
-leave out --token, and paste the token when asked.`
+The host copies Corosync's configuration and key. It also copies /etc/quorate/job-users, unless you have
+edited its own. A host with the name and the address of a dead one takes its place. Other users can see the
+arguments of a command: on a shared host, leave out --token, and paste the token when asked.`
 
 const removeNotes = `
 The command drains the node, and waits for its jobs without a timeout. After Ctrl-C, the node stays drained
@@ -290,9 +291,16 @@ const describeVoters = (voters: readonly number[]): string =>
     ? 'It was the last one'
     : `The voters are ${voters.join(', ')}. ${describeTolerance(voters)}`
 
-function describeOutcome({ node, voters, address, token, id }: Outcome): string {
+function describeOutcome({ node, voters, absentServices, address, token, id }: Outcome): string {
   const role = voters.includes(node) ? 'voter' : 'standby'
-  return `This host is node ${node}, a ${role}. ${describeVoters(voters)}.
+  const others = absentServices?.map(describeAbsence) ?? [
+    {
+      message: 'The other services of the cluster have not reported',
+      hint: 'Check them with "quorate doctor"',
+    },
+  ]
+  const warnings = others.map(({ message, hint }) => `\n\n${plain(`${message}. ${hint}.`)}`)
+  return `This host is node ${node}, a ${role}. ${describeVoters(voters)}.${warnings.join('')}
 
 To add a host, install Quorate there, and run this command within an hour. It works for one host:
 

@@ -41,12 +41,37 @@ export const readOwnClusterId = (): string | null => findClusterId(`${readIfExis
 export const hasData = (): boolean =>
   existsSync(hostPaths.storage) && readdirSync(hostPaths.storage).some((name) => name !== 'lost+found')
 
+/** Returns whether a configuration file exists, and differs from that of its Debian package. */
+async function isEdited(path: string, debianPackage: string): Promise<boolean> {
+  const present = readIfExists(path)
+  const packaged = await execute('dpkg-query', '--status', debianPackage)
+  return present !== null && !packaged.includes(`${path} ${createHash('md5').update(present).digest('hex')}`)
+}
+
+/** Copies the inviting host's list of job users, unless somebody has edited this host's own. Says which users it adds. */
+export async function adoptJobUsers(offered: string, say: (line: string) => void): Promise<void> {
+  const path = hostPaths.jobUsers
+  const listUsers = (text: string): string[] => text.replaceAll(/#.*/g, '').match(/\S+/g) ?? []
+  const own = listUsers(`${readIfExists(path) ?? ''}`)
+  const added = plain(
+    listUsers(offered)
+      .filter((user) => !own.includes(user))
+      .join(', '),
+  )
+  const isKept = await isEdited(path, 'quorate')
+  if (!isKept) replaceFile(path, offered, 0o644)
+  if (added === '') return
+  say(
+    isKept
+      ? `This host keeps its edited ${path}. So it runs no jobs of these users of the other host: ${added}`
+      : `Jobs can now also run as these users, as on the other host: ${added}. To change this, edit ${path}`,
+  )
+}
+
 /** @throws {CliError} somebody has configured Corosync, or the service has data */
 export async function checkUnused(): Promise<void> {
   const { conf, key, storage } = hostPaths
-  const present = readIfExists(conf)
-  const packaged = await execute('dpkg-query', '--status', 'corosync')
-  if (present !== null && !packaged.includes(`${conf} ${createHash('md5').update(present).digest('hex')}`))
+  if (await isEdited(conf, 'corosync'))
     throw new CliError(
       1,
       `${conf} was not written by "quorate cluster", which therefore does not touch it. If this host is part of a ` +

@@ -25,6 +25,13 @@ import {
   updateRoster,
 } from './roster.ts'
 
+const absentService = z
+  .object({
+    name: z.string().describe('Name of its CLI'),
+    isVoter: z.boolean().describe("True if its group counts on this host's vote"),
+  })
+  .meta({ title: 'AbsentService', description: 'A service of the cluster that does not run on a host' })
+
 const changes = z.object({
   added: z.array(z.object({ nodeid: z.int(), name: z.string(), addresses: z.array(z.string()) })),
   removed: z.array(z.int()),
@@ -249,6 +256,19 @@ export const queries = {
           isUsed: host !== null,
           node,
         }))
+    },
+  }),
+
+  absentServices: define.query({
+    summary: "Lists the services that run on other hosts of the cluster, but not on this node's host",
+    role: 'operator',
+    input: z.void(),
+    result: z.array(absentService).nullable().describe('`null` until all services have reported'),
+    run(_, { node: { otherGroups, nodeid } }) {
+      if (otherGroups === null) return null
+      const byGroup = new Map(otherGroups.map((each) => [each.group, each]))
+      for (const { node, group } of otherGroups) if (node === nodeid) byGroup.delete(group)
+      return [...byGroup.values()].map(({ cli, voters }) => ({ name: cli, isVoter: voters.includes(nodeid) }))
     },
   }),
 

@@ -4,7 +4,7 @@ import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { chownSync, existsSync, readFileSync } from 'node:fs'
 import { get } from 'node:https'
-import { type NodeReport, ServiceError, type Status } from '@quorate/client'
+import { type AbsentService, type NodeReport, ServiceError, type Status } from '@quorate/client'
 import { longWaitMs, pause, resultOf } from '@quorate/client/base'
 import type { Stored } from '@quorate/core/ports'
 import { editNodeList, leaveCluster } from '@quorate/privileged'
@@ -23,9 +23,11 @@ import {
 } from '@quorate/server/commands'
 import { namesOwnRun, operatorSocket } from '../connection.ts'
 import { defaultPort } from '../port.ts'
+import { listAbsentServices } from './absent-services.ts'
 import { ClusterClient } from './client.ts'
 import { formatFirstConf, hostPaths } from './conf.ts'
 import {
+  adoptJobUsers,
   checkHost,
   checkUnused,
   chooseAddresses,
@@ -46,6 +48,8 @@ export interface Outcome {
   /** Node id of this host. */
   readonly node: number
   readonly voters: readonly number[]
+  /** The other services of the cluster that this host does not run; `null` if they have not reported. */
+  readonly absentServices: readonly AbsentService[] | null
   /** The first argument of `cluster join` for the next host. */
   readonly address: string
   readonly token: string
@@ -109,7 +113,7 @@ export async function init(
   await using client = connectLocally(io)
   await untilReady(client, io)
   await client.admin.submit.enableTls(undefined, { responseTimeoutMs })
-  return await invite(client, clusterId)
+  return await invite(client, clusterId, io)
 }
 
 /** Restores a backup as the only voter. The hosts that join then become voters as usual. */
@@ -171,7 +175,7 @@ export async function join({ url, token, addresses: given, ca }: JoinOptions, io
   const before = readFiles()
   // A removed host may also have left while this command waited.
   if (readOwnClusterId() === null) {
-    replaceFile(hostPaths.jobUsers, files.jobUsers, 0o644)
+    await adoptJobUsers(files.jobUsers, io.problem)
     replaceFile(hostPaths.conf, files.conf, 0o644)
   }
   await editNodeList(hostPaths.editor, changes)
@@ -182,7 +186,7 @@ export async function join({ url, token, addresses: given, ca }: JoinOptions, io
   await using client = connectLocally(io)
   await untilReady(client, io)
   await untilSettled(client, io)
-  return await invite(client, token.clusterId)
+  return await invite(client, token.clusterId, io)
 }
 
 export async function createJoinToken(io: Io): Promise<Outcome> {
@@ -194,7 +198,7 @@ export async function createJoinToken(io: Io): Promise<Outcome> {
       `"quorate cluster" does not manage ${hostPaths.conf}. Run this command on a host of the cluster`,
     )
   await using client = connectLocally(io)
-  return await invite(client, clusterId)
+  return await invite(client, clusterId, io)
 }
 
 /** Repeats a command until it is done, and says what it waits for. @throws {ServiceError} */
@@ -290,7 +294,7 @@ async function untilSettled(client: ClusterClient, io: Io): Promise<void> {
 }
 
 /** Creates a join token that works at this host. */
-async function invite(client: ClusterClient, clusterId: string): Promise<Outcome> {
+async function invite(client: ClusterClient, clusterId: string, { signal }: Io): Promise<Outcome> {
   const ca: string = resultOf(await client.nodes.ask(() => ({ method: 'GET', path: '/tls/ca' })))
   const status = await client.status()
   const url = findOwn(status)?.url
@@ -311,6 +315,7 @@ async function invite(client: ClusterClient, clusterId: string): Promise<Outcome
   return {
     node: status.node,
     voters: status.voters.next ?? status.voters.nodeids,
+    absentServices: await listAbsentServices(patient, signal),
     address: port === `${defaultPort}` ? hostname : `${hostname}:${port || 443}`,
     token: formatToken(token),
     id,

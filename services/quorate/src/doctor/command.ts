@@ -28,7 +28,7 @@ export function doctorCommand(cli: Command, io: Io): void {
   const storageOption = new Option('--storage <dir>', 'folder in which the storage is, or will be')
   const command = cli
     .command('doctor')
-    .description('check Corosync, the service, the clock, /dev/shm and the disk of this host')
+    .description('check Corosync, the services, the clock, /dev/shm and the disk of this host')
     .addOption(readEnvironment(storageOption.default(hostPaths.storage)))
     .option('--json', 'print the findings as JSON')
     .addHelpText('after', notes)
@@ -56,7 +56,7 @@ export function doctorCommand(cli: Command, io: Io): void {
 function describeDiagnosis({ findings }: Diagnosis): string {
   const width = Math.max(...findings.map(({ check }) => check.length))
   const lines = findings.flatMap(({ check, result, message, hint }) => {
-    const start = `${(result === 'failed' ? 'FAILED' : result).padEnd(7)}  ${check.padEnd(width)}  `
+    const start = `${(result === 'failed' ? 'FAILED' : result).padEnd(7)}  ${plain(check).padEnd(width)}  `
     const advice = hint === null ? [] : [`${' '.repeat(start.length)}${plain(hint)}`]
     return [`${start}${plain(message)}`, ...advice]
   })

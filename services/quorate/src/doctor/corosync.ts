@@ -2,7 +2,15 @@
 
 import { existsSync, statSync } from 'node:fs'
 import { CorosyncError, corosyncServices, findDaemon } from '@quorate/corosync-ffi'
-import { findOwnEntry, listValues, readIfExists, readNodeList } from '@quorate/server/commands'
+import {
+  describeStrays,
+  findOwnEntry,
+  isSandboxed,
+  listAdmissions,
+  listValues,
+  readIfExists,
+  readNodeList,
+} from '@quorate/server/commands'
 import { hostPaths, sandboxCommand } from '../cluster/conf.ts'
 import { listAddresses } from '../cluster/host.ts'
 import {
@@ -177,20 +185,28 @@ async function checkAccess(own: ToolRun, signal: AbortSignal): Promise<Verdict> 
   if (ownUid !== 0 && ownUid !== uid)
     return skipped(`${ownAccess}. Only root can try the user ${serviceUser}`, asRoot)
   const result = ownUid === uid ? own : await askDaemon({ signal, uid, gid })
-  if (result.end === 'succeeded') return ok(`Corosync admits the user ${serviceUser}`)
+  if (result.end === 'succeeded') return checkAdmissions(signal)
   return failed(
     `The user ${serviceUser} cannot use Corosync: ${readReason(result)}`,
     `Write "uid: ${serviceUser}" into a section "uidgid" in /etc/corosync/uidgid.d/quorate, and run "corosync-cfgtool -R"`,
   )
 }
 
-/** Looks at the process, because a drop-in takes effect only when Corosync restarts. */
+async function checkAdmissions(signal: AbortSignal): Promise<Verdict> {
+  const keys = await runTool('corosync-cmapctl', ['uidgid.'], { signal })
+  if (keys.end !== 'succeeded') return skipped(`Corosync does not list its users: ${readReason(keys)}`)
+  const all = await listAdmissions(keys.output)
+  const names = ['root', ...new Set(all.map(({ name }) => name).sort())].join(', ')
+  const strays = describeStrays(all)
+  return strays === null
+    ? ok(`Corosync admits ${names}`)
+    : warning(`${strays.message}. In all, it admits ${names}`, strays.hint)
+}
+
 function checkSandbox(pid: number): Verdict {
-  const [mounts, status] = ['mounts', 'status'].map((name) => readIfExists(`/proc/${pid}/${name}`))
-  if (!mounts || !status) return skipped("This user or container cannot see Corosync's process", asRoot)
-  // A process with root's group can reach the files of other root processes through /proc.
-  if (/^\S+ \/ \S+ ro[, ]/m.test(`${mounts}`) && !/^Gid:\t0\t/m.test(`${status}`))
-    return ok('Corosync runs in a sandbox')
+  const isConfined = isSandboxed(pid)
+  if (isConfined === null) return skipped("This user or container cannot see Corosync's process", asRoot)
+  if (isConfined) return ok('Corosync runs in a sandbox')
   return warning(
     `Corosync can write any file, so each user that it admits, such as ${serviceUser}, can become root`,
     `Read ${hostPaths.sandbox}. To use it, run "${sandboxCommand} && systemctl daemon-reload", and restart Corosync`,

@@ -2,18 +2,14 @@
 
 import { existsSync } from 'node:fs'
 import { type ClientOptions, ServiceError, type Status } from '@quorate/client'
-import {
-  explain,
-  findServiceProblem,
-  GroupClient,
-  hasServiceUnit,
-  unresponsive,
-} from '@quorate/server/commands'
+import { explain, findServiceProblem, hasServiceUnit, unresponsive } from '@quorate/server/commands'
+import { ClusterClient } from '../cluster/client.ts'
 import { hostPaths } from '../cluster/conf.ts'
 import { operatorSocket, quorate } from '../connection.ts'
 import { judgeGroupClock } from './clocks.ts'
 import { checkTimeoutMs, failed, ok, skipped, type Verdict, type Verdicts, warning } from './findings.ts'
-import { checkFencing, checkPeers } from './safeguards.ts'
+import { checkPeers } from './safeguards.ts'
+import { checkServices } from './services.ts'
 
 const needsStatus = skipped('This needs the status of the service')
 
@@ -23,7 +19,7 @@ export async function checkGroup(
   isNamed: boolean,
   signal: AbortSignal,
 ): Promise<Verdicts> {
-  await using client = new GroupClient({ ...connection, deadlineMs: 1, responseTimeoutMs: checkTimeoutMs })
+  await using client = new ClusterClient({ ...connection, deadlineMs: 1, responseTimeoutMs: checkTimeoutMs })
   try {
     const askedMs = Date.now()
     const status = await client.status()
@@ -34,7 +30,7 @@ export async function checkGroup(
       quorum: judgeQuorum(status),
       problems: judgeProblems(status),
       peers: await checkPeers(status, client.nodes),
-      ...(status.voters.policy === 'votequorum' && { fencing: await checkFencing(signal) }),
+      ...(await checkServices(status, client, signal)),
     }
   } catch (error) {
     if (!(error instanceof ServiceError)) throw error
@@ -53,6 +49,7 @@ export async function checkGroup(
       quorum: needsStatus,
       problems: needsStatus,
       peers: needsStatus,
+      ...(await checkServices(null, client, signal)),
     }
   }
 }

@@ -3,7 +3,6 @@
 import type { Status } from '@quorate/client'
 import { Node, type Nodes } from '@quorate/client/base'
 import { peerHint, probeAny } from '@quorate/server/commands'
-import { defaultPort } from '../port.ts'
 import {
   checkTimeoutMs,
   failed,
@@ -41,46 +40,47 @@ export async function checkPeers({ node: self, nodes: all }: Status, nodes: Node
   return ok(`All other present nodes respond over TLS (${others.length})`)
 }
 
-const seeGuide = 'Set up the alert agent and its token as in docs/pacemaker.md'
+const alertAgent = '/usr/share/quorate/alert_fenced'
 
-/** Acts as debian/pacemaker/alert_fenced would, but sends an empty report. */
-export async function checkFencing(signal: AbortSignal): Promise<Verdict> {
+/**
+ * Sends an empty report through the alert agent, as Pacemaker's user.
+ *
+ * @param services the services of this host that need reports
+ * @param silent those that do not respond
+ */
+export async function checkFencing(
+  services: readonly string[],
+  silent: readonly string[],
+  signal: AbortSignal,
+): Promise<Verdict> {
   if (process.getuid?.() !== 0)
     return skipped('Only root can try the alert agent', 'Run this command as root')
   const cib = await runTool('cibadmin', ['--query', '--scope=configuration'], { signal })
-  const waits = 'so the group waits for "quorate fenced" after a failure'
+  const waits = `so after a failure, these services wait for "quorate fenced --all": ${services.join(', ')}`
   if (cib.end !== 'succeeded')
     return warning(
       `Pacemaker cannot be asked for its alerts: ${readReason(cib)}`,
-      'Without the alert agent, run "quorate fenced" after each failure',
+      'Without the alert agent, run "quorate fenced --all NODE" after each failure of a host',
     )
-  const alert = /<alert [^>]*alert_fenced"[^>]*?(\/>|>.*?<\/alert>)/s.exec(cib.output)?.[0]
-  if (alert === undefined) return warning(`Pacemaker has no alert for Quorate, ${waits}`, seeGuide)
-  // Pacemaker passes the options of an alert to its agent as environment variables.
-  const url = readPair(alert, 'QUORATE_URL') ?? `http://127.0.0.1:${defaultPort}`
-  const file = readPair(alert, 'QUORATE_TOKEN_FILE') ?? '/etc/quorate/fencer.token'
-  if (!URL.canParse(url) || readPair(alert, 'QUORATE_CA'))
-    return skipped('The alert has options that this check does not support')
-  const token = await runTool('runuser', ['--user=hacluster', '--', 'cat', file], { signal })
-  if (token.end !== 'succeeded')
-    return failed(`The alert agent cannot read its token: ${readReason(token)}`, seeGuide)
-  if (!/^[!-~]+$/.test(token.output)) return failed(`${file} contains no token`, seeGuide)
-  const node = new Node(url, { token: token.output })
-  // A node checks the token before the body.
-  const failure = await probeAny(
-    [node],
-    { method: 'POST', path: '/commands/admin/reportFenced', body: {}, responseTimeoutMs: checkTimeoutMs },
-    400,
-  )
-  node.close()
-  if (failure !== null)
+  if (!/<alert [^>]*alert_fenced"/.test(cib.output))
+    return warning(
+      `Pacemaker has no alert for Quorate, ${waits}`,
+      `Run "pcs alert create id=quorate path=${alertAgent} meta timeout=90s"`,
+    )
+  const trial = await runTool('runuser', ['--user=hacluster', '--', alertAgent, '--check'], { signal })
+  if (trial.end !== 'succeeded')
     return failed(
-      `The alert agent cannot report to ${failure}`,
-      `${seeGuide}. If the service listens elsewhere, give the alert the option QUORATE_URL`,
+      `The alert agent cannot report: ${readReason(trial)}`,
+      `Run "systemctl restart quorate-fenced.socket". If that does not help, see "journalctl --unit='quorate-fenced*'"`,
+    )
+  if (silent.length > 0)
+    return warning(
+      `A report would not reach ${silent.join(', ')}`,
+      'Start the service, as its own finding says',
     )
   if (/^(false|no|off|n|0)$/i.test(readPair(cib.output, 'stonith-enabled') ?? ''))
     return warning(`Pacemaker's fencing is disabled, ${waits}`, 'Run "pcs property set stonith-enabled=true"')
-  return ok("Pacemaker has the alert, and this node accepts its agent's token")
+  return ok(`Pacemaker has the alert, and its agent can report to ${services.join(', ')}`)
 }
 
 const readPair = (xml: string, name: string): string | undefined =>

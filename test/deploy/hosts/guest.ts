@@ -1,0 +1,128 @@
+// The package and a user's service as guests on two hosts that pcs manages.
+
+import { equal, is, match, not } from 'uvu/assert'
+import { checkFails, copyNotes, notesSettings, untilNotesReady, untilOutput } from './notes.ts'
+import { bootPcsCluster, cluster, host, hostSuite, hosts, runCase, until, untilReady } from './set-up.ts'
+
+const test = hostSuite('guest')
+
+const doctor = async (id: number): Promise<string> => (await host(id).exec('quorate doctor')).stdout
+const asNotes = 'setpriv --reuid=notes --regid=notes --clear-groups'
+
+test('the package says that it gets the file access of root', async () => {
+  await bootPcsCluster()
+  await host(1).run('pcs cluster start --all --wait=300')
+  await copyNotes('notes.mjs', 1)
+  for (const each of hosts) {
+    each.write('/etc/default/notes', `${notesSettings}QUORATE_POLICY=votequorum\n`)
+    await each.run('chmod 600 /etc/default/notes')
+  }
+  const printed: string[] = []
+  for (const each of hosts)
+    printed.push(
+      await each.run(`apt install ./quorate_0.1.0_amd64.deb 2>&1
+        echo QUORATE_POLICY=votequorum >>/etc/default/quorate; systemctl restart --no-block quorate`),
+    )
+  await untilReady()
+  match(`${printed}`, /user quorate can become root/)
+})
+
+test('so does `install`, which then changes nothing without a flag', async () => {
+  await checkFails(1, './notes.mjs install', /user notes could become root.*admit.*--allow-root-access/s)
+  await host(1).run('! id notes; test ! -e /usr/local/lib/notes')
+  for (const each of hosts) await each.run('./notes.mjs install --allow-root-access')
+  await untilNotesReady(1)
+  // The operator has already agreed.
+  await host(1).run('./notes.mjs install')
+})
+
+test('`doctor` and `uninstall` name a user whom the service has admitted, and their advice removes it', async () => {
+  match(await doctor(1), /^ok +access +.*root, .*notes.*quorate/m)
+  await host(1).run(`${asNotes} corosync-cmapctl -s uidgid.uid.$(id -u nobody) u8 1`)
+  match(await doctor(1), /^warning +access +.*nobody/m)
+  const printed = await host(1).run('notes uninstall 2>&1')
+  match(printed, /admits .*nobody/)
+  await host(1).run(`${/"(corosync-cmapctl .*?)"/.exec(printed)?.[1]}`)
+  match(await doctor(1), /^ok +access /m)
+  not.match(await doctor(1), /^ok +access .*(nobody|notes)/m)
+  await host(1).run('./notes.mjs install --allow-root-access')
+})
+
+test('`doctor` tries the way of a fencing to each service', async () => {
+  match(await doctor(1), /^warning +fencing .*no alert/m)
+  await runCase('alert')
+  match(await doctor(1), /^ok +fencing .*quorate, notes/m)
+  await host(1).run('systemctl stop notes')
+  match(await doctor(1), /^FAILED +service notes .*stopped/m)
+  not.match(await doctor(1), /^ok +fencing /m)
+  await host(1).run('systemctl start notes; systemctl stop quorate-fenced.socket')
+  const advice = /^FAILED +fencing .*\n.*?"(.*?)"/m.exec(await doctor(1))?.[1]
+  await host(1).run(`${advice}`)
+  match(await doctor(1), /^ok +fencing /m)
+  await untilNotesReady(1)
+})
+
+test('other users cannot report a fencing', async () => {
+  const connect = `perl -MIO::Socket::UNIX -e 'IO::Socket::UNIX->new("/run/quorate-fenced") or die $!'`
+  for (const user of ['nobody', 'quorate', 'notes'])
+    match((await host(1).exec(`runuser -u ${user} -- ${connect}`)).stderr, /Permission denied/)
+})
+
+test("after Pacemaker's fencing, each service continues on the survivor", async () => {
+  await cluster.partition([[1], [2]])
+  await host(2).run('systemctl kill --signal=KILL corosync pacemaker; systemctl stop quorate notes pacemaker')
+  for (const name of ['quorate', 'notes']) await untilOutput(1, `${name} status`, /fenced/)
+  await host(1).run('pcs stonith confirm b --force')
+  for (const command of ['quorate kv put app/greeting hello', 'notes call add'])
+    await until(command, async () => (await host(1).exec(command)).code === 0)
+  await cluster.heal()
+  await host(2).run('pcs cluster start --wait=300')
+  await untilReady()
+  await untilNotesReady(1)
+})
+
+/** What operators run on a host that has started alone. Some of these fail by design, for example with `two_node`. */
+const recoveryCommands = [
+  'pcs quorum status',
+  'corosync-quorumtool -s',
+  'corosync-cfgtool -s',
+  'corosync-cfgtool -n',
+  'corosync-cmapctl',
+  'corosync-cmapctl -m stats',
+  'pcs quorum unblock --force',
+  'for round in $(seq 20); do corosync-cmapctl -s quorum.cancel_wait_for_all u8 1; done',
+  'pcs quorum expected-votes 1',
+  'corosync-quorumtool -e 1',
+  'corosync-quorumtool -v 2',
+  'corosync-quorumtool -v 1',
+  'corosync-quorumtool -e 2',
+  'corosync-cmapctl -s quorum.expected_votes u32 2',
+  'corosync-cmapctl -d quorum.expected_votes',
+  'corosync-cmapctl -s runtime.force_gather str yes',
+  'corosync-cmapctl -s runtime.blackbox.dump_state str yes',
+  'corosync-cmapctl -C all',
+  'corosync-cfgtool -L',
+  'corosync-cfgtool -R',
+  'pcs cluster reload corosync',
+]
+
+test('the usual recovery commands harm neither Corosync nor the services', async () => {
+  await host(1).run('pcs cluster stop b; pcs cluster stop a; pcs cluster start a')
+  for (const name of ['quorate', 'notes']) await untilOutput(1, `${name} status`, /as node 1 sees it/)
+  await untilOutput(1, 'pcs status nodes', /Online/)
+  const readPids = (): Promise<string> =>
+    host(1).run('systemctl show --property=MainPID corosync quorate notes')
+  const before = await readPids()
+  for (const command of recoveryCommands) {
+    const { code, stderr } = await host(1).exec(command)
+    equal(await readPids(), before, command)
+    is(code === 127 || /usage/i.test(stderr), false, `${command}: ${stderr}`)
+  }
+  match(await host(1).run('corosync-quorumtool -s'), /^Quorate: +Yes/m)
+  await host(1).run('quorate kv put app/greeting alone; notes call add; pcs cluster start b --wait=300')
+  await untilReady()
+  await untilNotesReady(1)
+  equal(await readPids(), before)
+})
+
+test.run()

@@ -1,0 +1,51 @@
+// Builds notes-service.ts, and copies it to hosts.
+
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { equal, match } from 'uvu/assert'
+import { root } from '../../../scripts/root.ts'
+import { temporaryFolder } from '../../../scripts/temporary-folder.ts'
+import { buildFromSources } from '../../support/deploy/build.ts'
+import { home } from '../../support/deploy/host.ts'
+import { host, hosts, until } from './set-up.ts'
+
+const folder = temporaryFolder('notes')
+
+export const notesSettings = 'JWT_SECRET="top #secret"\n'
+
+/**
+ * Writes a build to all hosts, as `file` in the home directory of root.
+ *
+ * @param code runs before the service starts
+ */
+export async function copyNotes(file: string, version: 1 | 2, code: string = ''): Promise<void> {
+  const entry = join(folder, 'main.ts')
+  const service = JSON.stringify(join(root, 'test/deploy/hosts/notes-service.ts'))
+  writeFileSync(entry, `import { serveNotes } from ${service}\n${code}\nawait serveNotes(${version})`)
+  const build = await buildFromSources(entry, 'notes')
+  for (const each of hosts) {
+    each.write(join(home, file), build)
+    await each.run(`chmod +x ${file}`)
+  }
+}
+
+/** Checks that a command exits with 1, and says why. Returns its message. */
+export async function checkFails(id: number, command: string, reason: RegExp): Promise<string> {
+  const { code, stdout, stderr } = await host(id).exec(command)
+  equal([code, stdout], [1, ''], stderr)
+  match(stderr, reason, stderr)
+  return stderr
+}
+
+/** Waits until the output of a command matches, and returns it. */
+export async function untilOutput(id: number, command: string, expected: RegExp): Promise<string> {
+  let output = ''
+  await until(`${expected}`, async () => {
+    output = (await host(id).exec(`${command} 2>&1`)).stdout
+    return expected.test(output)
+  }).catch((error: Error) => Promise.reject(new Error(`${error.message}. ${command} prints ${output}`)))
+  return output
+}
+
+export const untilNotesReady = (id: number): Promise<string> =>
+  untilOutput(id, 'notes status', /^All nodes are ready\. /)

@@ -1,0 +1,100 @@
+// The second week of a user's service on three hosts: a bad build, a new host, and the removal of the package.
+
+import { is, match, not } from 'uvu/assert'
+import { checkFails, copyNotes, notesSettings, untilNotesReady, untilOutput } from './notes.ts'
+import { boot, host, hostSuite, hosts, installCluster, invite, untilReady } from './set-up.ts'
+
+const test = hostSuite('own service')
+
+const checkInstalled = (id: number, file: string) =>
+  host(id).run(`cmp ${file} /usr/local/lib/notes/notes.mjs`)
+
+test('a build takes its variables from /etc/default, and says so if it lacks one', async () => {
+  await installCluster()
+  await copyNotes('notes-1.mjs', 1)
+  await checkFails(1, './notes-1.mjs install', /\/etc\/default\/notes\b.*JWT_SECRET is not set/s)
+  for (const each of hosts) {
+    each.write('/etc/default/notes', notesSettings)
+    match(await each.run('./notes-1.mjs install 2>&1'), /all groups.*Node\.js .*\/usr\/lib\/quorate/s)
+  }
+  await untilNotesReady(1)
+  await host(1).run('notes call add; notes backup notes.backup')
+  await checkFails(1, 'notes rollback', /no previous build/)
+})
+
+test('an open handle delays neither a command nor a stop', async () => {
+  match(await host(1).run('notes --help'), 'rollback')
+  is(await host(1).run('systemctl stop notes; systemctl show -p Result notes'), 'Result=success\n')
+  await host(1).run('systemctl start notes')
+})
+
+test('`install` shows what a build throws at its start', async () => {
+  await copyNotes('throws.mjs', 1, "if (process.env.NOTIFY_SOCKET) throw new Error('No database')")
+  await checkFails(1, './throws.mjs install', /does not start: .*No database.*\nThe old build runs again/)
+  await checkInstalled(1, 'notes-1.mjs')
+})
+
+test('`status` reports a build that keeps crashing, and its advice leads back to the old one', async () => {
+  const crash = "setTimeout(() => { throw new Error('Connection lost') }, 20_000)"
+  await copyNotes('crashes.mjs', 1, crash)
+  await host(1).run('./crashes.mjs install')
+  const versions = (await untilOutput(2, 'notes status', /VERSION/)).match(/1 \(\w+\)$/gm)
+  is(new Set(versions).size, 2)
+  const status = await untilOutput(2, 'notes status', /[Nn]ode 1.*crashed 2 times/s)
+  not.match(status, /^All nodes are ready\. /)
+  await checkFails(2, './crashes.mjs install', /keeps crashing on node 1/)
+  match(await host(1).run('journalctl --unit=notes --priority=err'), 'Connection lost')
+  await host(1).run(`${/"(notes rollback)"/.exec(status)?.[1]}`)
+  await checkInstalled(1, 'notes-1.mjs')
+  not.match(await untilNotesReady(2), 'VERSION')
+})
+
+test('a rollback that the data no longer allows stops nothing', async () => {
+  await copyNotes('notes-2.mjs', 2)
+  for (const each of hosts) await each.run('./notes-2.mjs install')
+  // Installing the same build again keeps the previous one.
+  await host(1).run('./notes-2.mjs install')
+  const readPid = (): Promise<string> => host(1).run('systemctl show --property=MainPID notes')
+  const before = await readPid()
+  await checkFails(1, 'notes rollback', /group already runs version 2.*has only version 1/)
+  is(await readPid(), before)
+})
+
+test('`join` keeps an edited list of job users, and names the service that the new host lacks', async () => {
+  await host(1).run('echo root >>/etc/quorate/job-users')
+  await host(3).powerOff()
+  await boot(3)
+  await host(3).run('apt install ./quorate_0.1.0_amd64.deb; echo backup >>/etc/quorate/job-users')
+  const printed = await host(3).run(`${await invite(1)} 2>&1`)
+  is(await host(3).run("grep -v '^#' /etc/quorate/job-users"), 'quorate-job\nbackup\n')
+  match(printed, /job-users.*\broot\b/)
+  match(printed, /notes does not run on this host.*votes/)
+  await untilReady()
+  match((await host(3).exec('quorate doctor')).stdout, /^warning +service notes .*does not run on this host/m)
+  match((await host(1).exec('quorate doctor')).stdout, /^warning +service notes .*[Nn]ode 3/m)
+  await host(1).run(
+    'scp /etc/default/notes 10.0.0.3:/etc/default; scp /usr/local/lib/notes/notes.mjs 10.0.0.3:',
+  )
+  await host(3).run('./notes.mjs install')
+  await untilNotesReady(3)
+  match((await host(3).exec('quorate doctor')).stdout, /^ok +service notes /m)
+})
+
+test('`join` names the job users that it adds to an unedited list', async () => {
+  await boot(4)
+  await host(4).run('apt install ./quorate_0.1.0_amd64.deb')
+  match(await host(4).run(`${await invite(1)} 2>&1`), /Jobs can .*\broot\b/)
+  await host(4).run('grep -x root /etc/quorate/job-users')
+})
+
+test('the service restarts and uninstalls after the removal of the package, which warns', async () => {
+  match(await host(3).run('apt remove quorate 2>&1'), /notes .*Node\.js/)
+  not.match(
+    await host(3).run('corosync-cmapctl uidgid.uid.'),
+    `.${await host(3).run('printf $(id -u quorate)')} `,
+  )
+  await host(3).run('systemctl restart notes; notes call add; notes uninstall')
+  await host(3).run('test ! -e /usr/local/lib/notes')
+})
+
+test.run()
