@@ -51,6 +51,10 @@ const cases: Readonly<Record<string, readonly Case[]>> = {
       ...{ args: '-', input: keysAnd({ key: 'app/x', value: 'x'.repeat(1_200_000) }), as: 'client' as const },
       ...{ settings: { [name]: name.startsWith('store') ? 100_000 : 1_500_000 }, error: new RegExp(name) },
     })),
+    {
+      ...{ args: '-', input: `${keysAnd({ key: 'app/x' })}\n${keysAnd({ key: 'app/y' })}` },
+      ...{ settings: { 'limits.stateBytesMax': 1_300_000 }, error: /limits.stateBytesMax/ },
+    },
   ],
   'kv delete': [
     { args: 'app/old', as: 'reader', error: /role/ },

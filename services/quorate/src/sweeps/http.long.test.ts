@@ -47,10 +47,10 @@ function* cases(...kinds: Field['kind'][]): Iterable<Case> {
 }
 
 /** Returns a request with `value` in the field. Adds the fields that jobs and prefixes need: the document lacks these rules. */
-function partsOf({ route, field }: Case, value: unknown, name: string): Parts {
+function partsOf({ field }: Case, value: unknown, name: string): Parts {
   const parts = field.fill(value, name) as Parts
   if (field.place[1] === 'prefixes') return { ...parts, body: { ...(parts.body as object), role: 'reader' } }
-  if (route.template !== '/commands/jobs/put') return parts
+  if (!Object.hasOwn(parts.body ?? {}, 'spec')) return parts
   const { spec, ...body } = parts.body as { spec: { request?: object } }
   if (spec.request !== undefined && !('urlFile' in spec.request))
     spec.request = { url: 'http://127.0.0.1:1/', ...spec.request }

@@ -89,7 +89,7 @@ async function ask(route: Route, parts: Parts, token: string, namesIn?: 'query')
 function complete(route: Route, given: unknown, sender: string): Parts {
   const parts = JSON.parse(JSON.stringify(given).replaceAll('"ann:', `"${sender}:`))
   const { body } = parts
-  if (route.template === '/commands/jobs/put') {
+  if (body?.spec !== undefined) {
     const { spec } = body
     if (spec.request !== undefined && !('urlFile' in spec.request)) spec.request.url ??= 'http://127.0.0.1:1/'
     const isCommand = ['user', 'directory', 'env', 'envFiles'].some((field) => field in spec)

@@ -15,6 +15,9 @@ import {
 } from '../machine/state.ts'
 import type { StoreNode } from './key-value-store.ts'
 
+/** The group counts more memory for a key than the quota does: 210 bytes more with a short value, 430 with a long one. */
+const memoryMarginBytes = 500
+
 export interface Growth {
   readonly keys: number
   readonly leases: number
@@ -36,16 +39,16 @@ export function* checkGrowth(
   const kept = replaced === null ? state.bytes : yield* measureKept(state, replaced)
   const { bytesMax, bytesPerClientMax } = state.config
   const { memory } = node.replica.status
-  const rooms = {
-    'store.bytesMax': bytesMax - kept,
-    ...(hasShare && { 'store.bytesPerClientMax': bytesPerClientMax - (state.accounts.get(name) ?? 0) }),
-    'limits.stateBytesMax': memory.bytesMax - Math.max(0, memory.bytes - (state.bytes - kept)),
-  }
-  for (const [setting, room] of Object.entries(rooms)) {
-    if (needed <= room) continue
-    const problem = `The keys need ${needed} bytes, but the setting ${setting} leaves room for ${Math.max(0, room)}`
+  const check = (setting: string, size: number, room: number): void => {
+    if (size <= room) return
+    const what = leases === 0 ? 'keys' : 'keys and leases'
+    const problem = `The ${what} need ${size} bytes, but the setting ${setting} leaves room for ${Math.max(0, room)}`
     reject('full', `${problem}. Raise it, or make room${replaced === null ? `. ${roomAdvice}` : ''}`)
   }
+  check('store.bytesMax', needed, bytesMax - kept)
+  if (hasShare) check('store.bytesPerClientMax', needed, bytesPerClientMax - (state.accounts.get(name) ?? 0))
+  const keptMemory = Math.max(0, memory.bytes - (state.bytes - kept))
+  check('limits.stateBytesMax', needed + (keys + leases) * memoryMarginBytes, memory.bytesMax - keptMemory)
 }
 
 /** Returns the size of the store without its history, and without a range of keys. */
