@@ -95,11 +95,21 @@ export class CorosyncCluster {
   /**
    * Splits the network. Nodes of one group reach only each other, and a node in no group is alone. Replaces all earlier
    * partitions and blocks.
+   *
+   * @param brokenPairs pairs of nodes that do not reach each other, even within a group
    */
-  async partition(groups: readonly (readonly number[])[]): Promise<void> {
+  async partition(
+    groups: readonly (readonly number[])[],
+    brokenPairs: readonly (readonly [number, number])[] = [],
+  ): Promise<void> {
     const groupOf = (id: number): number => groups.findIndex((group) => group.includes(id))
-    for (const id of groups.flat()) this.node(id)
-    await this.#network.setBlocked((from, to) => groupOf(from) !== groupOf(to) || groupOf(from) === -1)
+    for (const id of [...groups, ...brokenPairs].flat()) this.node(id)
+    await this.#network.setBlocked(
+      (from, to) =>
+        groupOf(from) !== groupOf(to) ||
+        groupOf(from) === -1 ||
+        brokenPairs.some((pair) => pair.includes(from) && pair.includes(to)),
+    )
   }
 
   /** Drops everything that `from` sends to `to`. The other direction is not affected. */

@@ -3,6 +3,7 @@
 import { test } from 'uvu'
 import { equal, is, not, ok } from 'uvu/assert'
 import {
+  brokenPairs,
   connectedGroups,
   type Episode,
   type Fault,
@@ -30,7 +31,7 @@ test('equal seeds give equal episodes, and different seeds different ones', () =
 test('every kind of fault except `kill-all` occurs, and faults hit every node', () => {
   for (const nodes of [3, 5]) {
     const faults = faultsOf(draw(1, nodes))
-    equal(new Set(faults.map(({ kind }) => kind)).size, 12)
+    equal(new Set(faults.map(({ kind }) => kind)).size, 13)
     const hit = new Set(faults.flatMap((fault) => ('node' in fault ? [fault.node] : [])))
     equal(
       [...hit].sort(),
@@ -91,6 +92,12 @@ test('a partition contains each node once, and separates one node (`isolate`) or
     equal(fault.groups.flat().toSorted(), [1, 2, 3, 4, 5])
     equal(fault.groups[0]?.length, sizes[fault.kind])
   }
+})
+
+test('each pair of nodes gets broken, and no partition separates it', () => {
+  const faults = faultsOf(draw(3, 3)).filter(({ kind }) => kind === 'break-pair')
+  equal(new Set(brokenPairs(faults).map((pair) => `${pair.toSorted()}`)), new Set(['1,2', '1,3', '2,3']))
+  equal(connectedGroups([1, 2, 3], faults), [[1, 2, 3]])
 })
 
 const fine = { daemon: 'running', replica: 'running', link: null, direct: null }

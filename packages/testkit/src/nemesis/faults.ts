@@ -22,6 +22,12 @@ interface PartitionFault {
   readonly groups: readonly (readonly number[])[]
 }
 
+/** Two nodes do not reach each other, but both reach all others. Corosync then forms no stable ring. */
+interface PairFault {
+  readonly kind: 'break-pair'
+  readonly pair: readonly [number, number]
+}
+
 /** Delays or loses packets that these nodes send. `…-direct` affects only the direct channel, and not the ring. */
 export interface LinkFault {
   readonly kind: 'slow' | 'lossy' | 'slow-direct' | 'cut-direct'
@@ -31,7 +37,7 @@ export interface LinkFault {
   readonly lossRatio: number
 }
 
-export type Fault = ProcessFault | PowerFault | PartitionFault | LinkFault
+export type Fault = ProcessFault | PowerFault | PartitionFault | PairFault | LinkFault
 
 export type FaultKind = Fault['kind']
 
@@ -43,6 +49,7 @@ export function killsReplica(fault: Fault): fault is ProcessFault {
 export function describeFault(fault: Fault): string {
   if ('node' in fault) return `${fault.kind} ${fault.node}`
   if ('groups' in fault) return `${fault.kind} ${fault.groups.map((group) => group.join(',')).join(' | ')}`
+  if ('pair' in fault) return `${fault.kind} ${fault.pair.join(' and ')}`
   if (!('nodes' in fault)) return fault.kind
   const { kind, nodes, delayMs, jitterMs, lossRatio } = fault
   const what = lossRatio === 0 ? `${delayMs} ± ${jitterMs} ms` : `${(100 * lossRatio).toFixed(1)} % lost`
@@ -80,6 +87,10 @@ export function connectedGroups(nodes: readonly number[], faults: readonly Fault
   for (const node of nodes) groups.set(sideOf(node), [...(groups.get(sideOf(node)) ?? []), node])
   return [...groups.values()]
 }
+
+/** Returns the pairs of nodes that do not reach each other, even if no partition separates them. */
+export const brokenPairs = (faults: readonly Fault[]): PairFault['pair'][] =>
+  faults.flatMap((fault) => ('pair' in fault ? [fault.pair] : []))
 
 function processCondition(
   node: number,
@@ -131,6 +142,8 @@ const kinds: { readonly [Kind in FaultKind]: { readonly weight: number; readonly
   'kill-all': { weight: 2, lastsMsMax: 1500 },
   isolate: { weight: 4, lastsMsMax: 3000 },
   split: { weight: 3, lastsMsMax: 3000 },
+  // The longer ones last for several attempts to form a ring.
+  'break-pair': { weight: 4, lastsMsMax: 10_000 },
   slow: { weight: 2, lastsMsMax: 4000 },
   lossy: { weight: 3, lastsMsMax: 4000 },
   'slow-direct': { weight: 3, lastsMsMax: 4000 },
@@ -202,7 +215,7 @@ export class Schedule {
   single(longMs: number): Scheduled & { readonly node: number } {
     const random = this.#random
     const { fault, lastsMs } = this.#draw(
-      this.#bag.filter((kind) => kind !== 'kill-all' && kind !== 'split' && !isDirect(kind)),
+      this.#bag.filter((kind) => !['kill-all', 'split', 'break-pair'].includes(kind) && !isDirect(kind)),
     )
     const times = { beginMs: random.below(renewalMs), lastsMs: random.oneIn(3) ? lastsMs : longMs }
     if ('node' in fault) return { ...times, fault, node: fault.node }
@@ -253,6 +266,7 @@ export class Schedule {
 function drawFault(random: Random, kind: FaultKind, all: readonly number[]): Fault {
   if (kind === 'isolate' || kind === 'split') return drawPartition(random, kind, all)
   if (kind === 'slow' || kind === 'lossy' || isDirect(kind)) return drawLinks(random, kind, all)
+  if (kind === 'break-pair') return { kind, pair: shuffle(random, all).slice(0, 2) as [number, number] }
   if (kind === 'kill-all') return { kind }
   return { kind, node: random.pick(all) } satisfies ProcessFault
 }

@@ -6,6 +6,7 @@ import type { ClusterNode } from '../cluster/node.ts'
 import { type Wait, waitFor } from '../cluster/wait.ts'
 import { type BystanderCounts, BystanderRule, type Bystanders } from './bystanders.ts'
 import {
+  brokenPairs,
   connectedGroups,
   describeFault,
   type Episode,
@@ -71,8 +72,8 @@ export class Nemesis<Service extends ControlledProcess> {
     const onTrouble = (error: Error): void => plan.journal.addTrouble(error)
     this.#parts = [
       new Reconciler(
-        (faults) => connectedGroups(this.#nodes, faults),
-        (groups) => cluster.partition(groups),
+        (faults) => ({ groups: connectedGroups(this.#nodes, faults), pairs: brokenPairs(faults) }),
+        ({ groups, pairs }) => cluster.partition(groups, pairs),
         onTrouble,
       ),
       ...cluster.nodes.flatMap(({ id, daemon }, place) => [
