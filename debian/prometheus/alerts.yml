@@ -56,6 +56,15 @@ groups:
             Check the links with "quorate doctor". If hosts pause, as virtual machines do, raise totem.token in
             corosync.conf.
 
+      - alert: QuorateLinkDown
+        expr: max without (instance) (quorate_problems{code="link-down"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A link of Corosync from node {{ $labels.node }} to a working host is down."
+          hint: '"quorate status" names the link and the host. Repair that network before another one fails.'
+
       - alert: QuorateDiskSlow
         expr: histogram_quantile(0.99, rate(quorate_disk_sync_duration_seconds_bucket[5m])) > 0.5
         for: 10m
@@ -176,7 +185,7 @@ groups:
         expr: >-
           max without (instance) (quorate_problems{
             critical="false",
-            code!~"wrong-clock|clocks-disagree|memory-full|memory-nearly-full|store-full|store-nearly-full|setting-rejected|job-failing|job-unrunnable|job-overdue"
+            code!~"link-down|wrong-clock|clocks-disagree|memory-full|memory-nearly-full|store-full|store-nearly-full|setting-rejected|job-failing|job-unrunnable|job-overdue"
           }) > 0
         for: 15m
         labels:

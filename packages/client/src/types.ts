@@ -662,14 +662,12 @@ export interface CredentialInfo {
 
 /** Where a delegation can be used. */
 export interface Delegation {
-  /** HTTPS URLs of all nodes. Empty without TLS, and no token was then created. */
-  readonly urls: readonly string[]
-  /** URL of the node that responds. */
-  readonly ownUrl: string | null
+  /** Id of the node that responds. */
+  readonly node: number
+  /** All nodes, with their HTTPS URLs on Corosync's links. If no node has one, no token was created. */
+  readonly nodes: readonly { readonly node: number; readonly urls: readonly string[] }[]
   /** The group's CA certificate in PEM; `null` with the operator's own certificates. */
   readonly ca: string | null
-  /** Whether the group has other nodes. */
-  readonly hasPeers: boolean
   /** The token expires after this time, unless the request is repeated. */
   readonly ttlMs: number
 }
@@ -1249,6 +1247,8 @@ export interface NodeReport {
   readonly memoryBytes: number
   /** Start of the process, in milliseconds since 1970. */
   readonly startedMs: number
+  /** `url`, and then the same URL on each other link of Corosync, if its host is a link's address. */
+  readonly urls: readonly string[]
   /** `null` unless the node is draining. */
   readonly drain: Drain | null
   /** Age of the report in milliseconds; `null` without a report. Most fields are then placeholders. */

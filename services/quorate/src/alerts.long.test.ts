@@ -206,6 +206,15 @@ testIncident(
 )
 
 testIncident(
+  'a link that is down',
+  (nodes) => {
+    nodes.node(2).service.addProblems(() => [{ code: 'link-down', message: '', hint: '' }], { scope: 'node' })
+  },
+  'link-down',
+  ['QuorateLinkDown'],
+)
+
+testIncident(
   'two voters that lose their state',
   async (nodes) => {
     const resumed = nodes.node(1).replica.once('primary')

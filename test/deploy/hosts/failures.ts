@@ -2,6 +2,7 @@
 
 import { is } from 'uvu/assert'
 import {
+  addSecondAddress,
   cluster,
   clusterPage,
   greeting,
@@ -23,15 +24,6 @@ test('cluster.md changes keys, ciphers and links of the running cluster', async 
   await runPage(clusterPage)
   is(await greeting(3), 'hello')
 })
-
-async function addSecondAddress(id: number): Promise<void> {
-  const others = [1, 2, 3, 4].filter((other) => other !== id)
-  const neighbours = others.map(
-    (other) => `ip neighbour add 10.0.1.${other} lladdr 02:00:00:00:00:0${other} dev eth0`,
-  )
-  const commands = [`ip address add 10.0.1.${id}/24 dev eth0`, ...neighbours]
-  is((await cluster.node(id).exec('sh', ['-ec', commands.join('\n')], { cwd: '/' })).stderr, '')
-}
 
 test('systemd restarts a service that hangs, which then catches up', async () => {
   const before = await pidOf(2)

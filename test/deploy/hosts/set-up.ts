@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { CorosyncCluster } from '@quorate/testkit'
-import { match, ok } from 'uvu/assert'
+import { is, match, ok } from 'uvu/assert'
 import { buildDeb } from '../../../scripts/build-deb.ts'
 import { buildTools, hostTools, missingPackages } from '../../../scripts/install-packages.ts'
 import { temporaryFolder } from '../../../scripts/temporary-folder.ts'
@@ -71,6 +71,16 @@ export async function bootFresh(ids: readonly number[]): Promise<void> {
   await powerOffAll()
   cluster = await CorosyncCluster.start({ nodes: 4, daemons: [] })
   await Promise.all(ids.map(boot))
+}
+
+/** Connects a host to the network 10.0.1.0/24, which the partitions of `cluster` do not affect. */
+export async function addSecondAddress(id: number): Promise<void> {
+  const others = [1, 2, 3, 4].filter((other) => other !== id)
+  const neighbours = others.map(
+    (other) => `ip neighbour add 10.0.1.${other} lladdr 02:00:00:00:00:0${other} dev eth0`,
+  )
+  const commands = [`ip address add 10.0.1.${id}/24 dev eth0`, ...neighbours]
+  is((await cluster.node(id).exec('sh', ['-ec', commands.join('\n')], { cwd: '/' })).stderr, '')
 }
 
 /** Installs pcs on these hosts, and lets host 1 manage them. */

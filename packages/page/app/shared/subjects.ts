@@ -36,6 +36,7 @@ const byCode = new Map<string, readonly Subject[]>(
     'no-tolerance': [allNodes],
     'node-lists': [allNodes],
     'ring-stalled': [allNodes],
+    'ring-unstable': [allNodes],
   }),
 )
 

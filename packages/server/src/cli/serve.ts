@@ -2,7 +2,7 @@
 
 import { mkdirSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
-import { Cmap, CorosyncError, liveConfig, nodeList } from '@quorate/cmap-config'
+import { Cmap, CorosyncError } from '@quorate/cmap-config'
 import { type Machine, QuorateError, type Replica } from '@quorate/core'
 import { cpgTransport } from '@quorate/cpg-transport'
 import { openStorage } from '@quorate/storage'
@@ -295,10 +295,12 @@ async function runOne<M extends Machine>(
 ): Promise<void> {
   const interrupted = interruption()
   await using map = await Cmap.open().catch(suggestDev)
+  await using stats = await Cmap.open({ map: 'stats' })
   const operator = givenSocket ?? (access.insecure ? undefined : prepareSocket(access.group))
   const options: NodeOptions = {
     ...access,
     map,
+    stats,
     policy,
     acceptHistory,
     log,
@@ -306,7 +308,6 @@ async function runOne<M extends Machine>(
     meetsOtherGroups: true,
     transport: cpgTransport({ directPort }),
     advertise: advertise ?? (host !== undefined && isLoopback(host) ? null : undefined),
-    addresses: await readAddresses(map),
     ...(path !== undefined && { storage: await openStorage({ path: resolve(path) }) }),
     ...(prefix !== undefined && { prefix: prefix.endsWith('.') ? prefix : `${prefix}.` }),
   }
@@ -353,13 +354,6 @@ function prepareSocket(group: string): string {
       cause,
     })
   }
-}
-
-/** Returns the addresses of this node in corosync.conf, in the order of their links. */
-async function readAddresses(map: Cmap): Promise<string[]> {
-  const config = await liveConfig({ map, ...nodeList })
-  config.close()
-  return Object.values(config.value.local?.addresses ?? {})
 }
 
 function runThree<M extends Machine>(

@@ -1,6 +1,6 @@
 // One node of a service in this process: its replica, its configuration, and its HTTP application.
 
-import { liveConfig, MemoryMap, nodeList, quorum, type WritableMap } from '@quorate/cmap-config'
+import { type Cmap, liveConfig, MemoryMap, nodeList, quorum, type WritableMap } from '@quorate/cmap-config'
 import {
   type Machine,
   openReplica,
@@ -20,7 +20,7 @@ import { type AccessOptions, openApp } from '../adapters/http/app.ts'
 import { Autopilot } from '../admin/members/autopilot.ts'
 import { OtherGroups } from '../admin/members/other-groups.ts'
 import { voterSettings } from '../admin/members/plan.ts'
-import { countEvents, measure, measureSyncs } from '../admin/monitoring/metrics.ts'
+import { countEvents, measure, measureLinks, measureSyncs } from '../admin/monitoring/metrics.ts'
 import { mountAdmin } from '../admin/service.ts'
 import { findDifferentSettings } from '../admin/settings/differences.ts'
 import { readValue } from '../admin/settings/fields.ts'
@@ -75,6 +75,11 @@ export interface NodeOptions extends AccessOptions {
    * memory.
    */
   readonly map?: WritableMap
+  /**
+   * Corosync's statistics: `Cmap.open({ map: 'stats' })`. They stay open when the node closes. Without them, the status
+   * and the metrics do not show Corosync's links.
+   */
+  readonly stats?: Pick<Cmap, 'get'>
   /** Prefix of the service's keys in the map. Default: `quorate.GROUP.` */
   readonly prefix?: string
   /** First values of the settings `http.*`. Ignored if there is a `map`, which then sets them. */
@@ -194,7 +199,8 @@ async function open<M extends Machine>(
   countEvents(metrics, replica)
   measureSyncs(metrics, storage)
   const listNodes = () => listed?.value.nodes ?? []
-  const status = keep(new GroupStatus(replica, machine, build, listNodes, timeline))
+  const status = keep(new GroupStatus(replica, machine, build, listNodes, timeline, options.stats))
+  measureLinks(metrics, () => status.ring.links)
   status.name = options.name ?? null
   const endReport = recordReplica(replica, timeline, status)
   const settings: Settings = keep(

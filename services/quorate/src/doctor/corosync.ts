@@ -6,9 +6,12 @@ import {
   describeStrays,
   findOwnEntry,
   isSandboxed,
+  linkHint,
   listAdmissions,
   listValues,
+  nameLinks,
   readIfExists,
+  readLinks,
   readNodeList,
 } from '@quorate/server/commands'
 import { hostPaths, sandboxCommand } from '../cluster/conf.ts'
@@ -80,7 +83,7 @@ async function checkDaemon(isSetUp: boolean, signal: AbortSignal): Promise<Verdi
   return {
     daemon: judgeDaemon(result),
     access: unknown === null || isRefused(result) ? await checkAccess(result, signal) : unknown,
-    links: unknown ?? judgeLinks(await runTool('corosync-cfgtool', ['-s'], { signal })),
+    links: unknown ?? (await checkLinks(signal)),
     sandbox: checkSandbox(pid),
   }
 }
@@ -213,22 +216,28 @@ function checkSandbox(pid: number): Verdict {
   )
 }
 
-/** @param status the run of `corosync-cfgtool -s` */
-export function judgeLinks(status: ToolRun): Verdict {
-  const links = status.output.split(/^LINK ID /m).flatMap((part) =>
-    [...part.matchAll(/nodeid:?\s+(\d+):\s+(.+)/g)].map(([, node, state]) => ({
-      name: `link ${Number.parseInt(part, 10)} to node ${node}`,
-      state,
-    })),
+async function checkLinks(signal: AbortSignal): Promise<Verdict> {
+  const [self, stats] = await Promise.all([
+    runTool('corosync-cfgtool', ['-s'], { signal }),
+    runTool('corosync-cmapctl', ['-m', 'stats', 'stats.knet.'], { signal }),
+  ])
+  const failure = [self, stats].find(({ end }) => end !== 'succeeded')
+  if (failure !== undefined) return skipped(`Corosync does not report its links: ${readReason(failure)}`)
+  return judgeLinks(stats.output, Number(/^Local node ID (\d+)/m.exec(self.output)?.[1]))
+}
+
+/** @param stats the keys `stats.knet.…`, as corosync-cmapctl prints them */
+export function judgeLinks(stats: string, self: number): Verdict {
+  const values = [...stats.matchAll(/^(\S+) \(\w+\) = (.*)/gm)].map(
+    ([, key = '', value]) => [key, value] as const,
   )
-  // Only the transport knet reports its links.
-  if (links.length === 0) return skipped(`Corosync does not report its links: ${readReason(status)}`)
-  const others = links.filter(({ state }) => state !== 'localhost')
-  const down = others.filter(({ state }) => state !== 'connected').map(({ name }) => name)
-  if (others.length === 0) return ok('The cluster has no other host')
-  if (down.length === 0) return ok(`All links to other hosts are connected (${others.length})`)
+  if (values.length === 0) return skipped('Corosync reports its links only with the transport knet')
+  const links = readLinks(values, self)
+  const down = links.filter(({ isUp }) => !isUp)
+  if (links.length === 0) return ok('The cluster has no other host')
+  if (down.length === 0) return ok(`All links to other hosts are connected (${links.length})`)
   return failed(
-    `Not connected: ${down.join(', ')}`,
-    'Run "quorate doctor" there, and start Corosync. If it runs, check the network, that firewalls allow UDP port 5405 plus the number of the link, and that both hosts have the same key',
+    `Not connected: ${nameLinks(down)}`,
+    `Run "quorate doctor" there, and start Corosync. If it runs, check ${linkHint}. Both hosts need the same key`,
   )
 }

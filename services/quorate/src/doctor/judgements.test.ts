@@ -6,16 +6,14 @@ import { judgeGroupClock } from './clocks.ts'
 import { judgeLinks } from './corosync.ts'
 
 test('a second link that is down fails, although the first one works', () => {
-  const link = (id: number, state: string): string =>
-    `LINK ID ${id} udp\n\taddr\t= 10.0.${id}.1\n\tstatus:\n\t\tnodeid:   1:\tlocalhost\n\t\tnodeid:   2:\t${state}\n`
-  const output = `Local node ID 1, transport knet\n${link(0, 'connected')}${link(1, 'disconnected')}`
-  const { result, message } = judgeLinks({ end: 'succeeded', output })
+  const line = (node: number, link: number, connected: number): string =>
+    `stats.knet.node${node}.link${link}.connected (u8) = ${connected}\nstats.knet.node${node}.link${link}.enabled (u8) = 1\n`
+  const { result, message } = judgeLinks(`${line(1, 0, 1)}${line(2, 0, 1)}${line(2, 1, 0)}`, 1)
   equal([result, message], ['failed', 'Not connected: link 1 to node 2'])
 })
 
 test('links that Corosync does not report do not count as connected', () => {
-  const output = 'Local node ID 1, transport udpu\nLINK ID 0\n\taddr\t= 10.0.0.1'
-  is(judgeLinks({ end: 'succeeded', output }).result, 'skipped')
+  is(judgeLinks('', 1).result, 'skipped')
 })
 
 test("the clock is judged by that of a node, and by what the group says about the node's", () => {

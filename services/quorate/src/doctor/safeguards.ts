@@ -35,7 +35,7 @@ export async function checkPeers({ node: self, nodes: all }: Status, nodes: Node
     for (const way of ways) way.close()
     return failure
   }
-  const failure = (await Promise.all(others.map(({ url }) => probe(`${url}`)))).find(Boolean)
+  const failure = (await Promise.all(others.flatMap(({ urls }) => urls.map(probe)))).find(Boolean)
   if (failure) return warning(`A node cannot be used (${failure}). There, ${harm}`, peerHint)
   return ok(`All other present nodes respond over TLS (${others.length})`)
 }

@@ -85,6 +85,8 @@ export async function openApp(node: ServiceNode, options: AppOptions): Promise<H
     allowedHosts,
     insecure,
     log: app.log,
+    listLinkAddresses: () =>
+      Object.values(node.nodeList.find(({ nodeid }) => nodeid === node.nodeid)?.addresses ?? {}),
     advertised: (url) => {
       status.url = url
     },

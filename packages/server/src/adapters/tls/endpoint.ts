@@ -24,7 +24,7 @@ export interface EndpointOptions {
   readonly advertise?: string | null | undefined
   /**
    * Addresses of this host, for its certificate. The first is in the URL of a node that listens on all addresses.
-   * Default: the host name.
+   * Default: those of its links in the node list, or else the host name.
    */
   readonly addresses?: readonly string[]
 }
@@ -34,6 +34,8 @@ interface Settings extends EndpointOptions {
   /** Whether the node admits clients without a token. It then never opens its port to the network automatically. */
   readonly insecure: boolean
   readonly log: Log
+  /** Returns the addresses of this node in the current node list. A reload can add a link. */
+  listLinkAddresses(): readonly string[]
   /** Receives the URL for clients on other hosts whenever it may have changed. */
   advertised(url: string | null): void
 }
@@ -162,9 +164,9 @@ export class Endpoint {
 
   /** Returns the node's certificate, which it first renews if necessary. Its key never leaves the process. */
   async #certify(ca: Certified): Promise<Certified> {
-    const { addresses = [], allowedHosts, advertise, log } = this.#settings
+    const { allowedHosts, advertise, log } = this.#settings
     const advertised = advertise && URL.canParse(advertise) ? [new URL(advertise).hostname] : []
-    const names = listNames([...addresses, ...allowedHosts, ...advertised, this.#host ?? loopback])
+    const names = listNames([...this.#addresses, ...allowedHosts, ...advertised, this.#host ?? loopback])
     const basis = [ca.cert, ...names].join()
     if (this.#issued?.basis === basis) {
       // The age is negative after the clock was set back.
@@ -194,8 +196,12 @@ export class Endpoint {
     )
   }
 
+  get #addresses(): readonly string[] {
+    return this.#settings.addresses ?? this.#settings.listLinkAddresses()
+  }
+
   get #address(): string {
-    return this.#settings.addresses?.[0] ?? hostname()
+    return this.#addresses[0] ?? hostname()
   }
 
   #formatUrl(host: string, port: number): string {

@@ -8,6 +8,7 @@ import type { Polls } from '../../dispatch/polls.ts'
 import { cliName } from '../../service/cli-name.ts'
 import { addGauges } from '../../service/metrics.ts'
 import type { ServiceNode } from '../../service/service-node.ts'
+import type { Link } from '../status/links.ts'
 import { notices } from '../status/warnings.ts'
 
 /** Measures the replica and its group. @param listProblems returns all present problems */
@@ -89,6 +90,20 @@ export function measureSyncs(registry: Registry, storage: Partial<Pick<FileStora
     registers: [registry],
   })
   storage.onSync?.((durationMs) => syncs.observe(durationMs / 1000))
+}
+
+/** Measures Corosync's links to the other hosts. The metric stays empty while they are not known. */
+export function measureLinks(registry: Registry, listLinks: () => readonly Link[]): void {
+  new Gauge({
+    name: 'quorate_link_up',
+    help: '1 if Corosync on this host is connected to the node peer on this link',
+    labelNames: ['peer', 'link'],
+    registers: [registry],
+    collect() {
+      this.reset()
+      for (const { peer, link, isUp } of listLinks()) this.set({ peer, link }, Number(isUp))
+    },
+  })
 }
 
 function measureProblems(registry: Registry, listProblems: () => readonly Problem[]): void {

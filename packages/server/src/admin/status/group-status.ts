@@ -14,6 +14,7 @@ import { showUpgrade } from '../members/upgrades.ts'
 import { Load } from './load.ts'
 import { Problems } from './problems.ts'
 import { intervalMs, Reports } from './reports.ts'
+import { type CorosyncStats, RingHealth } from './ring-health.ts'
 import type { Report } from './schemas.ts'
 import {
   BlockedNodes,
@@ -21,11 +22,12 @@ import {
   findNodeProblems,
   lagMs,
   Slowness,
+  stalledMs,
   sumUp,
   worstFirst,
 } from './standing.ts'
 import type { Timeline } from './timeline.ts'
-import { findUrl, recordUrl } from './urls.ts'
+import { findUrl, listLinkUrls, recordUrl } from './urls.ts'
 import { followWarnings } from './warnings.ts'
 
 const lagIntervals = lagMs / intervalMs
@@ -43,6 +45,7 @@ const roleOf = (votes: boolean): Report['role'] => (votes ? 'voter' : 'standby')
 
 export class GroupStatus {
   readonly load: Load
+  readonly ring: RingHealth
   /** The problems that services report. */
   readonly problems: Problems
   /** URL of this node for clients on other hosts; `null` if they cannot reach it. */
@@ -74,6 +77,7 @@ export class GroupStatus {
   /**
    * @param version version of the build; `null` if it is unknown
    * @param listNodes returns the current node list, which is empty if the node follows none
+   * @param stats `undefined` if the node does not run on Corosync
    */
   constructor(
     replica: Replica,
@@ -81,6 +85,7 @@ export class GroupStatus {
     version: string | null,
     listNodes: () => readonly ConfiguredNode[],
     timeline: Timeline,
+    stats: CorosyncStats | undefined,
   ) {
     this.#reports = new Reports(
       () => this.#own(),
@@ -90,6 +95,8 @@ export class GroupStatus {
     this.problems = new Problems(timeline)
     const listIds = (): number[] => listNodes().map(({ nodeid }) => nodeid)
     this.problems.add(followWarnings(replica, listIds), { scope: 'node' })
+    this.ring = new RingHealth(stats)
+    this.problems.add(() => this.ring.linkProblems, { scope: 'node' })
     this.problems.add(() => this.#blocked.problems, { scope: 'node' })
     this.problems.add(() => this.#slowness.findProblems(replica.status), { scope: 'node' })
     this.#listNodes = listNodes
@@ -159,13 +166,20 @@ export class GroupStatus {
           ...each,
           name,
           url,
+          urls: this.#listUrls(each.node, url),
           role,
           drain: drain && prefixes !== null ? { ...drain, effects: [] } : drain,
         }
       }),
     }
-    const timing = { appliedBefore: this.#appliedBefore, quietMs: this.#reports.quietMs, failureDetectionMs }
-    const problems = [...findGroupProblems(status, timing), ...this.problems.ofGroup(prefixes)].sort(
+    const observations = {
+      appliedBefore: this.#appliedBefore,
+      quietMs: this.#reports.quietMs,
+      failureDetectionMs,
+      unreachable: this.ring.unreachable,
+      instability: this.ring.instability,
+    }
+    const problems = [...findGroupProblems(status, observations), ...this.problems.ofGroup(prefixes)].sort(
       worstFirst,
     )
     return { ...status, problems, standing: sumUp(problems, status.nodes) }
@@ -188,7 +202,11 @@ export class GroupStatus {
 
   /** URLs of this node and of all nodes that have reported. */
   get urls(): readonly string[] {
-    return this.url === null ? this.#reports.urls : [this.url, ...this.#reports.urls]
+    return [...this.#listUrls(this.#replica.status.self.nodeid, this.url), ...this.#reports.urls]
+  }
+
+  #listUrls(node: number, url: string | null): string[] {
+    return listLinkUrls(url, this.#listNodes().find(({ nodeid }) => nodeid === node)?.addresses)
   }
 
   /** Returns the feed of one watch: the status immediately, and then each second. */
@@ -211,7 +229,15 @@ export class GroupStatus {
   }
 
   #tick(): void {
-    const { applied, appliedCommands } = this.#replica.status
+    const { applied, appliedCommands, self, failureDetectionMs } = this.#replica.status
+    void this.ring.check({
+      nowMs: performance.now(),
+      self: self.nodeid,
+      nodes: this.#listNodes(),
+      members: this.#reports.view?.nodeids ?? [],
+      isStalled: this.#reports.quietMs > stalledMs,
+      failureDetectionMs,
+    })
     this.#slowness.check(performance.now() - this.#lastTickMs - intervalMs)
     this.#lastTickMs = performance.now()
     this.load.sample(appliedCommands)

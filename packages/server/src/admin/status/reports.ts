@@ -17,8 +17,8 @@ const silentMs = 3_000
 /** Longer messages are ignored. Otherwise this node would repeat their content to every client each second. */
 const reportBytesMax = 16 * 1024
 
-/** The drain of a node is part of the replicated state, not of its report. */
-type HeardReport = Omit<NodeReport, 'drain'>
+/** The drain of a node is part of the replicated state, and its links are in the node list. */
+type HeardReport = Omit<NodeReport, 'drain' | 'urls'>
 
 interface Heard {
   readonly report: Report

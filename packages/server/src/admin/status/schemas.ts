@@ -98,6 +98,12 @@ const nodeReport = z
   .object({
     node: z.int().describe('Node id'),
     ...report.shape,
+    urls: z
+      .array(z.string())
+      .readonly()
+      .describe(
+        "`url`, and then the same URL on each other link of Corosync, if its host is a link's address",
+      ),
     drain: drain.nullable().describe('`null` unless the node is draining'),
     heardMs: count
       .nullable()

@@ -59,6 +59,7 @@ const nodeOf = (node: number, changes: Partial<NodeReport> = {}): NodeReport => 
   applied: 100,
   heardMs: 500,
   drain: null,
+  urls: [],
   ...changes,
 })
 const trouble = {
@@ -70,9 +71,16 @@ const trouble = {
 }
 
 /** Returns the standing of a group of three, as node 1 sees it. */
-function standingOf(changes: readonly Partial<NodeReport>[], quietMs: number = 0) {
+function standingOf(changes: readonly Partial<NodeReport>[], quietMs: number = 0, ring: object = {}) {
   const nodes = [1, 2, 3].map((node, place) => nodeOf(node, changes[place]))
-  const timing = { appliedBefore: 90, quietMs, failureDetectionMs: 8_030 }
+  const timing = {
+    appliedBefore: 90,
+    quietMs,
+    failureDetectionMs: 8_030,
+    unreachable: [],
+    instability: null,
+    ...ring,
+  }
   return sumUp(findGroupProblems({ node: 1, nodes, ring: { id: '1.1', nodeids: [1, 2] } }, timing), nodes)
 }
 
@@ -90,6 +98,16 @@ test('while Corosync delivers nothing, no node is blamed', () => {
   const { code, message } = standingOf([{}, { state: 'silent' }, { state: 'silent' }], 4_000)
   is(code, 'ring-stalled')
   match(message, /nothing for 4 s.* up to 8 s/)
+})
+
+test('a stall names the members of the ring to which no link is up', () => {
+  match(standingOf([], 4_000, { unreachable: [2, 3] }).message, /no link to node 2\. /)
+})
+
+test('rings that keep forming come before the lost majority that they cause', () => {
+  const alone: Partial<NodeReport> = { state: 'no-quorum', problems: [{ ...trouble, code: 'no-quorum' }] }
+  const instability = { code: 'ring-unstable', message: '', hint: '' }
+  is(standingOf([alone], 4_000, { instability }).code, 'ring-unstable')
 })
 
 test('a drained node is no problem, unless no other is left to work', () => {

@@ -3,7 +3,7 @@
 import type { NodeReport, Problem, Standing, Status } from '@quorate/client'
 import type { ReplicaStatus } from '@quorate/core'
 import { cliName } from '../../service/cli-name.ts'
-import { describeFinding, explainOutage, type Finding } from './operator-messages.ts'
+import { describeFinding, explainOutage, type Finding, nameNodes } from './operator-messages.ts'
 
 /** A disk or a node that lags by more than this is too slow. */
 export const lagMs = 5_000
@@ -13,7 +13,7 @@ const diskHint = 'Check the disk, and what else uses it'
 const lagText = `${lagMs / 1000} s`
 
 /** Each node sends a report each second. If Corosync delivers none for this long, its ring is stalled. */
-const stalledMs = 2_000
+export const stalledMs = 2_000
 
 const critical = (node: number | null, finding: Finding): Problem => ({ ...finding, node, isCritical: true })
 
@@ -115,20 +115,25 @@ export class BlockedNodes {
   }
 }
 
-interface Timing {
+interface Observations {
   /** Index of the last entry that this node had applied `lagMs` ago. */
   readonly appliedBefore: number
   /** For how long Corosync has delivered nothing, in milliseconds. */
   readonly quietMs: number
   /** How long Corosync needs to exclude a dead host, in milliseconds; 0 if that is not known. */
   readonly failureDetectionMs: number
+  /** The nodes to which this host's Corosync has no link. */
+  readonly unreachable: readonly number[]
+  /** Why rings keep forming; `null` if they do not. */
+  readonly instability: Finding | null
 }
 
 /** Returns the problems of all nodes as far as this one knows them, the worst first. */
 export function findGroupProblems(
   { node: self, nodes, ring }: Pick<Status, 'node' | 'nodes' | 'ring'>,
-  { appliedBefore, quietMs, failureDetectionMs }: Timing,
+  observations: Observations,
 ): Problem[] {
+  const { appliedBefore, quietMs, instability } = observations
   const heard = nodes.filter(({ state }) => state !== 'silent')
   const listReported = (reports: readonly NodeReport[]): Problem[] =>
     reports.flatMap(({ node, problems }) =>
@@ -136,15 +141,17 @@ export function findGroupProblems(
     )
   const own = nodes.find(({ node }) => node === self)
   const isBlocked = own !== undefined && own.state !== 'ready'
-  const isStalled = ring !== null && quietMs > stalledMs
+  const isStalled = instability !== null || (ring !== null && quietMs > stalledMs)
   // While the ring is stalled, all nodes seem silent. Without a majority, this node's own problem names the missing.
   const silent = nodes.filter(
     ({ role, state }) => role === 'voter' && state === 'silent' && !isStalled && !isBlocked,
   )
   const ready = heard.filter(({ state }) => state === 'ready')
   const problems = [
+    // It comes first, because it is also the cause of a lost majority.
+    ...(instability === null ? [] : [critical(null, instability)]),
     ...(isBlocked ? own.problems : []),
-    ...(isStalled ? [describeStall(quietMs, failureDetectionMs)] : []),
+    ...(isStalled && instability === null ? [describeStall(observations, ring?.nodeids ?? [])] : []),
     ...silent.map((each) => describeSilence(each, ring?.nodeids ?? [])),
     // Other nodes without a majority would only repeat what this one says.
     ...listReported(heard.filter(({ state }) => state !== 'ready' && state !== own?.state)),
@@ -173,12 +180,18 @@ export function sumUp(problems: readonly Problem[], nodes: readonly NodeReport[]
   return { ok: true, code: 'ok', message }
 }
 
-function describeStall(quietMs: number, failureDetectionMs: number): Problem {
+function describeStall(
+  { quietMs, failureDetectionMs, unreachable }: Observations,
+  ring: readonly number[],
+): Problem {
+  const lost = unreachable.filter((node) => ring.includes(node))
+  const cause =
+    lost.length === 0 ? 'so a host has probably died or was cut off' : `and has no link to ${nameNodes(lost)}`
   const limit = failureDetectionMs === 0 ? '' : `, which takes up to ${formatSeconds(failureDetectionMs)}`
   return critical(null, {
     code: 'ring-stalled',
-    message: `Corosync has delivered nothing for ${formatSeconds(quietMs)}, so a host has probably died or was cut off`,
-    hint: `Wait until Corosync has excluded it${limit}. If this lasts, run "corosync-cfgtool -s"`,
+    message: `Corosync has delivered nothing for ${formatSeconds(quietMs)}, ${cause}`,
+    hint: `Wait until Corosync has excluded the host${limit}. If this lasts, run "${cliName()} status" on each host`,
   })
 }
 

@@ -1,6 +1,8 @@
 // The last URL of each node, as a record in the replica's metadata. Reports would not do: a node that restarts would
 // forget the nodes that are down.
 
+import { isIPv6 } from 'node:net'
+import type { LinkAddresses } from '@quorate/cmap-config'
 import { QuorateError, type Replica } from '@quorate/core'
 
 interface UrlRecord {
@@ -26,4 +28,21 @@ export async function recordUrl(replica: Replica, url: string | null, deadlineMs
   } catch (error) {
     if (!(error instanceof QuorateError)) throw error
   }
+}
+
+/**
+ * Returns the URL of a node, and the same URL with the address of each other link. A URL whose host is not that of a
+ * link, as behind a proxy, is the only one.
+ */
+export function listLinkUrls(url: string | null, addresses: LinkAddresses = {}): string[] {
+  if (url === null) return []
+  if (!URL.canParse(url)) return [url]
+  const { protocol, hostname, port, pathname } = new URL(url)
+  const hosts = Object.values(addresses)
+    .map((address) => `${protocol}//${isIPv6(address) ? `[${address}]` : address}`)
+    // An address with a zone has no URL.
+    .flatMap((origin) => (URL.canParse(origin) ? new URL(origin).hostname : []))
+  if (!hosts.includes(hostname)) return [url]
+  const rest = `${port && `:${port}`}${pathname.replace(/\/$/, '')}`
+  return [url, ...hosts.filter((host) => host !== hostname).map((host) => `${protocol}//${host}${rest}`)]
 }

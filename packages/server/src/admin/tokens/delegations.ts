@@ -14,15 +14,16 @@ const ttlMs = 600_000
 
 const delegation = z
   .object({
-    urls: z
-      .array(z.string())
-      .describe('HTTPS URLs of all nodes. Empty without TLS, and no token was then created'),
-    ownUrl: z.string().nullable().describe('URL of the node that responds'),
+    node: z.int().describe('Id of the node that responds'),
+    nodes: z
+      .array(z.object({ node: z.int(), urls: z.array(z.string()) }))
+      .describe(
+        "All nodes, with their HTTPS URLs on Corosync's links. If no node has one, no token was created",
+      ),
     ca: z
       .string()
       .nullable()
       .describe("The group's CA certificate in PEM; `null` with the operator's own certificates"),
-    hasPeers: z.boolean().describe('Whether the group has other nodes'),
     ttlMs: z.number().describe('The token expires after this time, unless the request is repeated'),
   })
   .meta({ title: 'Delegation', description: 'Where a delegation can be used' })
@@ -52,12 +53,15 @@ export const delegationCommands = (prefixKinds: readonly string[]) => ({
         node,
         context: { endpoint },
       } = call
-      const { nodes } = node.status
-      const urls = nodes.flatMap(({ url }) => (url?.startsWith('https:') ? url : []))
+      const nodes = node.status.nodes.map((each) => ({
+        node: each.node,
+        urls: each.urls.filter((url) => url.startsWith('https:')),
+      }))
       const permissions = call.address === 'socket' ? readPermissions('', fields) : null
-      if (urls.length > 0) await node.identities.delegate(sha256, permissions, Date.now() + ttlMs)
+      if (nodes.some(({ urls }) => urls.length > 0))
+        await node.identities.delegate(sha256, permissions, Date.now() + ttlMs)
       const ca = endpoint.hasOwnCertificate ? null : (findCa(node.replica)?.cert ?? null)
-      return { urls, ownUrl: endpoint.advertisedUrl, ca, hasPeers: nodes.length > 1, ttlMs }
+      return { node: node.nodeid, nodes, ca, ttlMs }
     },
   }),
 

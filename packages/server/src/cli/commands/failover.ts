@@ -25,6 +25,19 @@ const responseTimeoutMs = 2_000
 /** Each renewal also learns of new nodes. */
 const renewalsPerTtl = 10
 
+/**
+ * Orders the URLs of the nodes so that neighbours differ in both node and link. A dead host or a dead network then costs
+ * one timeout. A lock has time for only a few.
+ */
+export function alternate(urlsByNode: readonly (readonly string[])[]): string[] {
+  const linksMax = Math.max(0, ...urlsByNode.map(({ length }) => length))
+  return Array.from({ length: linksMax }, (_, round) =>
+    urlsByNode.flatMap((urls, place) =>
+      round < urls.length ? (urls[(place + round) % urls.length] ?? []) : [],
+    ),
+  ).flat()
+}
+
 export class Failover implements AsyncDisposable {
   readonly #stop = new AbortController()
   readonly #socket: Node
@@ -34,6 +47,8 @@ export class Failover implements AsyncDisposable {
   #token = generateToken()
   /** The last response for `#token`; `null` until the token was created. */
   #delegation: Delegation | null = null
+  /** Id of this host's node. The socket leads to it, so its URLs would only cost time if it hangs. */
+  #self: number | null = null
   #others: readonly Node[] = []
   #hasWarned = false
 
@@ -69,7 +84,8 @@ export class Failover implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     this.#stop.abort()
     const call = prepareAdminCall('commands', 'endDelegation', { sha256: hashToken(this.#token) })
-    if (this.#others.length > 0) await this.#send(call, AbortSignal.timeout(500))
+    const hasToken = this.#delegation?.nodes.some(({ urls }) => urls.length > 0)
+    if (hasToken) await this.#send(call, AbortSignal.timeout(500))
     for (const node of [this.#socket, ...this.#others]) node.close()
   }
 
@@ -90,6 +106,7 @@ export class Failover implements AsyncDisposable {
     const failure = failureOf(response)
     if (failure === null) {
       const delegation = call.read(response)
+      if (response.node === this.#socket) this.#self = delegation.node
       this.#use(delegation)
       // A response from another node is proof enough.
       if (response.node === this.#socket) await this.#probe(delegation)
@@ -104,13 +121,12 @@ export class Failover implements AsyncDisposable {
   }
 
   /** Warns unless another node accepts the token now. */
-  async #probe({ hasPeers, ownUrl }: Delegation): Promise<void> {
-    if (!hasPeers || this.#hasWarned) return
-    const peers = this.#others.filter(({ url }) => url !== ownUrl)
-    if (peers.length === 0)
+  async #probe({ nodes }: Delegation): Promise<void> {
+    if (nodes.length === 1 || this.#hasWarned) return
+    if (this.#others.length === 0)
       return this.#warnOnce(`That needs TLS on another node, at its own URL: see "${cliName()} tls enable"`)
     const { signal } = this.#stop
-    const failure = await probeAny(peers, {
+    const failure = await probeAny(this.#others, {
       ...prepareAdminCall('queries', 'identity', undefined).request,
       responseTimeoutMs,
       signal,
@@ -120,8 +136,13 @@ export class Failover implements AsyncDisposable {
   }
 
   #use(delegation: Delegation): void {
-    const { urls, ca } = delegation
-    if (`${urls}` !== `${this.#delegation?.urls}` || ca !== this.#delegation?.ca) {
+    const { ca } = delegation
+    const urls = this.#listUrls(delegation)
+    if (
+      this.#delegation === null ||
+      `${urls}` !== `${this.#listUrls(this.#delegation)}` ||
+      ca !== this.#delegation.ca
+    ) {
       const replaced = this.#others
       this.#others = urls.map(
         (url) => new Node(url, { token: this.#token, ca: this.#givenCa ?? ca ?? undefined }),
@@ -129,6 +150,10 @@ export class Failover implements AsyncDisposable {
       for (const node of replaced) node.close()
     }
     this.#delegation = delegation
+  }
+
+  #listUrls({ nodes }: Delegation): string[] {
+    return alternate(nodes.filter(({ node }) => node !== this.#self).map(({ urls }) => urls))
   }
 
   #warnOnce(reason: string): void {

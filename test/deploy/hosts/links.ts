@@ -1,0 +1,121 @@
+// Broken links of Corosync: `status` names them, its advice helps, and root's commands use the links that are left.
+
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Status } from '@quorate/client'
+import { equal, is, match, ok } from 'uvu/assert'
+import {
+  addSecondAddress,
+  bootFresh,
+  cluster,
+  host,
+  hostSuite,
+  hosts,
+  installCluster,
+  installPcs,
+  until,
+  untilReady,
+} from './set-up.ts'
+
+const test = hostSuite('links')
+
+const readStatus = async (id: number): Promise<Status> =>
+  JSON.parse((await host(id).exec('quorate status --json')).stdout)
+
+/** Waits until the first line of `status` has this code, and returns the line. */
+async function untilStanding(id: number, code: string): Promise<string> {
+  let line = ''
+  await until(`${code} on host ${id}`, async () => {
+    const { standing } = await readStatus(id)
+    line = standing.message
+    return standing.code === code
+  }).catch((error: Error) => {
+    throw new Error(`${error.message}. It says: ${line}`)
+  })
+  return line
+}
+
+/** Breaks the network between hosts 1 and 3, and follows the advice. `tool` starts Corosync again. */
+async function followAdvice(tool: string): Promise<void> {
+  await cluster.partition([[1, 2, 3]], [[1, 3]])
+  const [first = '', second = '', third = ''] = await Promise.all(
+    [1, 2, 3].map((id) => untilStanding(id, 'ring-unstable')),
+  )
+  match(first, /no link to node 3\b/)
+  match(third, /no link to node 1\b/)
+  match(second, /keeps forming new rings.*"quorate status" on nodes 1, 3/)
+  // If each end advised its own stop, two operators would stop both.
+  for (const line of [first, third]) match(line, /stop Corosync on node 3\b/)
+  const commands = [...third.matchAll(/"(.*?)"/g)].map(([, command = '']) => command)
+  await host(3).run(commands.find((each) => each.includes(' stop ')) ?? 'false')
+
+  for (const id of [1, 2]) match(await untilStanding(id, 'silent'), /^Node 3 /)
+  const { ring, leaseMs } = await readStatus(2)
+  for (const endMs = performance.now() + leaseMs; performance.now() < endMs; )
+    for (const id of [1, 2]) await host(id).run(`quorate kv put app/writer ${id}`)
+  equal((await readStatus(2)).ring, ring)
+
+  await cluster.heal()
+  await host(3).run(commands.find((each) => each.startsWith(tool) && each.includes(' start')) ?? 'false')
+  await untilReady()
+  is(await host(3).run('quorate kv get app/writer'), '2')
+}
+
+test('three hosts form a cluster', async () => {
+  await installCluster()
+  await untilReady()
+})
+
+test('`status` names a broken pair of hosts, and its advice ends the stall', () => followAdvice('systemctl'))
+
+test('`lock run` keeps its lock through a second link, if the first is dead and the local service stops', async () => {
+  for (const id of [1, 2, 3]) {
+    await addSecondAddress(id)
+    await host(id).run(
+      `sed -i 's/ring0_addr: 10.0.0.\\(.*\\)/&\\n ring1_addr: 10.0.1.\\1/' /etc/corosync/corosync.conf`,
+    )
+  }
+  await host(1).run('corosync-cfgtool -R')
+  await until('the second link', async () =>
+    /^ok +links .*\(4\)/m.test((await host(1).exec('quorate doctor')).stdout),
+  )
+  const locked = host(1).exec(
+    "quorate lock run db -- sh -c 'touch started; until [ -e done ]; do sleep 0.2; done'",
+  )
+  await until('the command', async () => (await host(1).exec('test -e started')).code === 0)
+  // Only the addresses of link 0 are blocked.
+  await cluster.partition([])
+  await host(1).run('systemctl stop quorate')
+  await sleep((await readStatus(2)).leaseMs + 2_000)
+  const held = await host(2).run('quorate lock ls')
+  await host(1).run('touch done; systemctl start quorate')
+  is((await locked).code, 0, (await locked).stderr)
+  match(held, /db: held/)
+})
+
+test('a dead link is a problem in `status`, the metrics and `doctor`, until it works again', async () => {
+  const listDown = async (): Promise<string[]> =>
+    (await readStatus(1)).problems.filter(({ code }) => code === 'link-down').map(({ message }) => message)
+  await until('a problem of each node', async () => (await listDown()).length === 3)
+  match(`${await listDown()}`, /^Node 1: .*link 0 to node 2, link 0 to node 3,Node 2: /)
+  const metrics = await host(1).run('curl -s http://127.0.0.1:8090/metrics')
+  match(metrics, 'quorate_link_up{peer="2",link="0"} 0\n')
+  match(metrics, 'quorate_link_up{peer="2",link="1"} 1\n')
+  const { stdout } = await host(1).exec('quorate doctor')
+  match(stdout, /^FAILED +links .*link 0 to node 2, link 0 to node 3$/m)
+  await cluster.heal()
+  await untilReady()
+  ok(/^ok +peers /m.test(await host(1).run('quorate doctor')))
+})
+
+test('pcs makes a cluster of three hosts', async () => {
+  await bootFresh([1, 2, 3])
+  await installPcs([1, 2, 3])
+  await host(1).run('pcs cluster setup demo a addr=10.0.0.1 b addr=10.0.0.2 c addr=10.0.0.3')
+  await Promise.all(hosts.map((each) => each.run('apt install ./quorate_0.1.0_amd64.deb')))
+  await host(1).run('pcs cluster start --all --wait; pcs property set stonith-enabled=false')
+  await untilReady()
+})
+
+test('the advice for a broken pair also works under pcs', () => followAdvice('pcs'))
+
+test.run()
