@@ -30,7 +30,8 @@ export function damaged(path: string, cause: Damage): QuorateError {
     'Malformed',
     `The storage in ${path} is damaged: ${cause.message}. Nothing in it was changed. Look for the cause (the kernel's ` +
       "log, the disk's own tests). Then move the directory away, keep it, and open the replica with an empty one. " +
-      'The replica fetches its state from the others, as long as a majority of the voters still has it',
+      'The replica fetches its state from the others, as long as a majority of the voters still has it. With the ' +
+      'policy votequorum, the others lack whatever this replica has confirmed alone',
     { cause },
   )
 }

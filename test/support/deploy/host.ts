@@ -66,6 +66,15 @@ export class Host {
     await this.#untilRunning()
   }
 
+  /** Kills all processes of the host, and boots it with the same files. Does not wait for its services. */
+  async losePower(): Promise<void> {
+    const before = this.#init
+    await this.exec('systemctl reboot --force --force')
+    await waitUntil(
+      async () => this.#init !== before && (await this.exec('systemctl show-environment')).code === 0,
+    )
+  }
+
   async #untilRunning(): Promise<void> {
     for (;;) {
       const { stdout: state } = await this.exec('systemctl is-system-running --wait')

@@ -1,0 +1,142 @@
+// One of two hosts with pcs and the policy `votequorum` is alone. Each test follows the advice that Quorate prints, or
+// that of docs/pacemaker.md, until both hosts vote again.
+
+import { is, match, not } from 'uvu/assert'
+import { host, hostSuite, hosts, runCase, startPcsPair, until, untilReady } from './set-up.ts'
+
+const test = hostSuite('one of two hosts')
+
+/** Waits until the status of a host says this, and returns it. */
+async function untilStatus(id: number, expected: RegExp): Promise<string> {
+  let printed = ''
+  await until(`${expected} on host ${id}`, async () => {
+    printed = (await host(id).exec('quorate status')).stdout
+    return expected.test(printed)
+  }).catch((error: Error) => {
+    throw new Error(`${error.message}; the status is ${printed}`)
+  })
+  return printed
+}
+
+const write = (id: number, value: string): Promise<void> =>
+  until('a write', async () => (await host(id).exec(`quorate kv put last ${value}`)).code === 0)
+
+const journal = (id: number): Promise<string> => host(id).run('journalctl --sync; journalctl -u quorate')
+
+/** Checks that both hosts vote, and have this value: each must be able to continue without the other. */
+async function expectHealth(value: string): Promise<void> {
+  for (const id of [1, 2]) {
+    await untilReady()
+    await host(id).run('systemctl stop quorate')
+    is(await host(3 - id).run('quorate kv get last'), value)
+    await host(id).run('systemctl start quorate')
+  }
+  await untilReady()
+}
+
+/** Host b stops. Host a confirms a value, loses power, and returns alone. Returns its status. */
+async function returnAlone(value: string): Promise<string> {
+  await host(1).run('pcs cluster stop b')
+  await write(1, value)
+  await host(1).losePower()
+  return untilStatus(1, /Nothing can be committed here: this node has all data/)
+}
+
+/** Runs a command that must fail, and then the one that its error suggests. Returns the error. */
+async function runSuggested(id: number, command: string): Promise<string> {
+  const { code, stderr } = await host(id).exec(command)
+  is(code, 1)
+  await host(id).run(/^ {2}(quorate force .*)$/m.exec(stderr)?.[1] ?? 'false')
+  return stderr
+}
+
+test('two hosts start a group with the policy votequorum', startPcsPair)
+
+test('the host with all data returns alone, and advises `pcs quorum unblock`, which helps', async () => {
+  const status = await returnAlone('unblocked')
+  match(status, '`pcs quorum unblock`')
+  not.match(status, 'quorate force')
+  match((await host(1).exec('quorate doctor')).stdout, 'pcs quorum unblock')
+  await until('the advice in the log', async () => (await journal(1)).includes('pcs quorum unblock'))
+  const { code, stderr } = await host(1).exec('quorate fenced b')
+  is(code, 1)
+  match(stderr, /does not let the group continue.*pcs quorum unblock/)
+  // An alert is no mistake of an operator.
+  match(await host(1).run('quorate fenced 2 --at $(date +%s) 2>&1'), 'pcs quorum unblock')
+  await until('Pacemaker', async () => (await host(1).exec('crmadmin --dc_lookup --timeout 2s')).code === 0)
+  // Without a terminal, pcs cannot ask for its confirmation.
+  await host(1).run('pcs quorum unblock --force')
+  await untilStatus(1, /^1 +ready/m)
+  is(await host(1).run('quorate kv get last'), 'unblocked')
+  match(await host(1).run('quorate fenced 2'), 'already works without node 2')
+  await host(2).run('pcs cluster start')
+  await expectHealth('unblocked')
+})
+
+test('both hosts log each hand-over', async () => {
+  for (const id of [1, 2]) {
+    const lines = await journal(id)
+    for (const from of [1, 2]) match(lines, `Node ${from} has handed over to node ${3 - from}`)
+    match(lines, `Node ${3 - id} has caught up, and votes again`)
+  }
+})
+
+test('the host that has handed over says that the other one has newer data', async () => {
+  await host(2).run('pcs cluster stop')
+  await write(1, 'newer')
+  await host(1).run('pcs cluster stop --force')
+  await host(2).run('pcs cluster start')
+  not.match(await untilStatus(2, /node 1 is missing.*newer data there/), 'unblock')
+  await host(1).run('pcs cluster start')
+  await expectHealth('newer')
+})
+
+test('without pcs, the command of pacemaker.md ends the wait', async () => {
+  await returnAlone('cancelled')
+  await runCase('cancel-wait')
+  await untilStatus(1, /^1 +ready/m)
+  await host(2).run('pcs cluster start')
+  await expectHealth('cancelled')
+})
+
+test('a host that cannot know says so, and `force --missing` keeps both voters', async () => {
+  await host(2).run('systemctl stop pacemaker; systemctl kill --signal=KILL corosync; systemctl stop quorate')
+  await untilStatus(1, /This node has all data.*`quorate fenced 2`/)
+  await host(1).losePower()
+  await untilStatus(1, /cannot know whether node 2 continued.*quorate force/)
+  match(
+    (await host(1).exec('quorate force --missing 2 --voters 1')).stderr,
+    /\n {2}quorate force --missing 2\n/,
+  )
+  await runCase('force-one-of-two')
+  await write(1, 'forced')
+  await host(2).run('pcs cluster start')
+  await expectHealth('forced')
+})
+
+test('a healthy group gives up a voter only after a confirmation, and the status says how to undo that', async () => {
+  match(await runSuggested(1, 'quorate force --voters 2'), 'node 1 would lose the vote for good')
+  const [, cure = ''] = /"(quorate force .*?)"/.exec(await untilStatus(1, /node 1 cannot vote/)) ?? []
+  await runSuggested(1, cure)
+  await expectHealth('forced')
+})
+
+test('without two_node, pacemaker.md gives one host a quorum, and the status says how to avoid that', async () => {
+  const setTwoNode = async (value: number): Promise<void> => {
+    for (const each of hosts)
+      await each.run(`sed -i 's/two_node: ./two_node: ${value}/' /etc/corosync/corosync.conf`)
+    await host(1).run('corosync-cfgtool -R')
+  }
+  await setTwoNode(0)
+  await untilStatus(1, /Set "two_node: 1".*corosync-cfgtool -R/)
+  await host(2).run('pcs cluster stop --force')
+  await untilStatus(1, /has all data, but Corosync has no quorum/)
+  await runCase('expected-votes')
+  await write(1, 'expected')
+  await host(2).run('pcs cluster start')
+  await untilStatus(1, /^2 +ready/m)
+  await setTwoNode(1)
+  await expectHealth('expected')
+})
+
+test.run()
