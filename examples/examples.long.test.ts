@@ -24,7 +24,10 @@ function follow(child: ChildProcess) {
     exit: once(child, 'close'),
     /** Waits until the output matches. Returns the first group. */
     async expect(pattern: RegExp): Promise<string> {
-      await waitUntil(() => pattern.test(terminal.output) || child.exitCode !== null)
+      await waitUntil(
+        () => pattern.test(terminal.output) || child.exitCode !== null,
+        () => terminal.output,
+      )
       match(terminal.output, pattern, terminal.output)
       return pattern.exec(terminal.output)?.[1] ?? ''
     },

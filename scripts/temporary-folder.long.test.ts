@@ -4,9 +4,9 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import { createInterface } from 'node:readline'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { test } from 'uvu'
 import { is } from 'uvu/assert'
+import { waitUntil } from '../test/support/wait-until.ts'
 import { root } from './root.ts'
 
 /** Starts a process that makes a folder and ends when its stdin closes. It has a process group of its own. */
@@ -37,7 +37,7 @@ test('a folder is removed even if the whole process group is killed', async () =
   const { child, folder } = await makeFolder()
   process.kill(-(child.pid as number), 'SIGKILL')
   await once(child, 'exit')
-  while (existsSync(folder)) await sleep(20)
+  await waitUntil(() => !existsSync(folder))
 })
 
 test.run()

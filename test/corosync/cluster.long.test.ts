@@ -184,7 +184,6 @@ test('a reload on one node applies the changed configuration on all nodes', asyn
   await cluster().node(1).reload()
   for (const node of cluster().nodes) {
     await waitUntil(async () => (await runtimeToken(node)) === '10000')
-    assert.is(await runtimeToken(node), '10000')
   }
 })
 
@@ -248,8 +247,10 @@ test('nothing is left of a cluster whose owner was killed', async () => {
   // Three holders of namespaces, two daemons, the relay for impaired packets, and two `sleep` processes.
   assert.is(processesIn(networks).length, 8)
   owner.kill('SIGKILL')
-  await waitUntil(() => processesIn(networks).length === 0)
-  assert.equal(processesIn(networks), [])
+  await waitUntil(
+    () => processesIn(networks).length === 0,
+    () => JSON.stringify(processesIn(networks)),
+  )
   assert.equal(sharedMemoryFiles(), files)
 })
 
@@ -260,8 +261,10 @@ test('close ends everything, including what programs left behind, and can be cal
   await Promise.all([cluster().close(), cluster().close()])
   await cluster().close()
   // Killed processes take a moment to end.
-  await waitUntil(() => processesIn(networks).length === 0)
-  assert.equal(processesIn(networks), [])
+  await waitUntil(
+    () => processesIn(networks).length === 0,
+    () => JSON.stringify(processesIn(networks)),
+  )
 })
 
 test.run()

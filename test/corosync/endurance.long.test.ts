@@ -69,8 +69,7 @@ async function joinAndClose({ cluster, remote }: Endured): Promise<void> {
   const shared = (): number => readdirSync(cluster.node(1).path('/dev/shm')).length
   const before = shared()
   await remote.call('cycles', 500)
-  await waitUntil(() => shared() === before)
-  assert.is(shared(), before, 'files in /dev/shm')
+  await waitUntil(() => shared() === before, 'files in /dev/shm')
 }
 
 async function restartDaemon({ cluster, remote }: Endured): Promise<void> {

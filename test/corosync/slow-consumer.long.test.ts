@@ -99,8 +99,7 @@ test('if the daemon hangs during a check for slow consumers, the replica still a
     ])
     is.not(response, 'none', 'the replica hangs')
     await replica.order('close', null)
-    await waitUntil(() => !replica.alive)
-    ok(!replica.alive, 'the process does not end')
+    await waitUntil(() => !replica.alive, 'the process does not end')
   } finally {
     await daemon.kill('SIGCONT')
   }

@@ -12,7 +12,7 @@ import * as assert from 'uvu/assert'
 import { clusterTest } from '../support/cluster-test.ts'
 import { programArgs } from '../support/node-programs.ts'
 import { Remote } from '../support/remote.ts'
-import { hangLimitMs } from '../support/wait-until.ts'
+import { hangLimitMs, waitUntil } from '../support/wait-until.ts'
 
 /** A large message, as support/programs/message-streams.ts reports it. */
 interface Large {
@@ -84,7 +84,7 @@ function streamUntilStopped(sender: Remote<LoadEvent>, stream: number, size: num
 /** Waits until all programs have delivered `count` messages. */
 async function summaries(remotes: readonly Remote<LoadEvent>[], count: number): Promise<Summary[]> {
   for (const remote of remotes) {
-    while ((await remote.call<Summary>('summary')).delivered < count) await sleep(20)
+    await waitUntil(async () => (await remote.call<Summary>('summary')).delivered >= count)
   }
   return Promise.all(remotes.map((remote) => remote.call<Summary>('summary')))
 }
@@ -229,7 +229,7 @@ test('a daemon that was paused until it was expelled returns to the view of all 
   assert.equal(rings[2], rings[0])
   await Promise.all(remotes.map((remote, stream) => remote.call('stream', stream, 100, 64)))
   for (const remote of remotes)
-    while ((await remote.call<Summary>('summary')).delivered < 300) await sleep(20)
+    await waitUntil(async () => (await remote.call<Summary>('summary')).delivered >= 300)
   await leaveAll(remotes)
 })
 
@@ -286,7 +286,7 @@ for (const size of [16, 20_000_000]) {
     assert.ok(response, 'the sender hangs')
     await sender.call('stop')
     const count = await streamed
-    while ((await sender.call<Summary>('summary')).delivered < count) await sleep(20)
+    await waitUntil(async () => (await sender.call<Summary>('summary')).delivered >= count)
     await cluster.waitForRing([1, 2, 3])
     await leaveAll(remotes)
   })

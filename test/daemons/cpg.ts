@@ -1,7 +1,6 @@
 // Every function of libcpg that the class `Cpg` uses, called on a real daemon. Tests compare events as lines of text,
 // which `transcript` in cpg-client.ts describes.
 
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { CorosyncCluster } from '@quorate/testkit'
 import { equal, is, match, ok } from 'uvu/assert'
 import { clusterTest, longTokenMs, sharedCluster } from '../support/cluster-test.ts'
@@ -14,6 +13,7 @@ import {
   transcript,
   waitForLines,
 } from '../support/programs/cpg-client.ts'
+import { waitUntil } from '../support/wait-until.ts'
 
 const test = clusterTest('libcpg')
 
@@ -112,10 +112,10 @@ test('CS_DISPATCH_ONE_NONBLOCKING handles one event, or reports that there is no
   await joinGroup(one, 'step', { autoDispatch: false })
   const lines: string[][] = []
   // The events arrive when the daemon has ordered the join, which may be after `join` has returned.
-  while (lines.length < 2) {
+  await waitUntil(async () => {
     if (await one.call('dispatch', 'step', 'ONE_NONBLOCKING')) lines.push(transcript(one, 'step'))
-    else await sleep(10)
-  }
+    return lines.length >= 2
+  })
   equal(lines, [['confchg 1 +1 JOIN'], ['confchg 1 +1 JOIN', 'totem 1 2 3']])
   is(await one.call('dispatch', 'step', 'ONE_NONBLOCKING'), false)
 })

@@ -1,14 +1,13 @@
 // Replicas on three real corosync nodes, each in a process of its own. After each fault, all replicas get up to date
 // without an operator, and none lacks a confirmed write.
 
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { LeaveReason } from '@quorate/core/ports'
 import type { CorosyncCluster } from '@quorate/testkit'
 import type { Outcome, ReplicaProcess } from '@quorate/testkit/nemesis'
 import { equal, is, ok } from 'uvu/assert'
 import { clusterTest, sharedCluster, shortTokenMs } from '../support/cluster-test.ts'
 import { allUpToDate, digests, startReplica } from '../support/replicas.ts'
-import { hangLimitMs } from '../support/wait-until.ts'
+import { hangLimitMs, waitUntil } from '../support/wait-until.ts'
 
 const test = clusterTest('replicas on corosync')
 
@@ -32,12 +31,12 @@ async function confirmed(nodeid: number): Promise<number> {
 
 /** Reads the value. Tries again while there is no quorum, because the ring can break even without a fault. */
 async function read(nodeid: number): Promise<number> {
-  for (;;) {
-    const { became, code, value } = await replica(nodeid).perform({ type: 'read', key: 'a/x' }, hangLimitMs)
-    if (became === 'ok') return value as number
-    is(code, 'NoQuorum')
-    await sleep(100)
-  }
+  const { value } = await waitUntil(async () => {
+    const response = await replica(nodeid).perform({ type: 'read', key: 'a/x' }, hangLimitMs)
+    if (response.became !== 'ok') is(response.code, 'NoQuorum')
+    return response.became === 'ok' && response
+  })
+  return value as number
 }
 
 function restartProcess(nodeid: number): void {
@@ -101,7 +100,7 @@ test('a replica survives the restart of a daemon that was killed', async () => {
 test('a replica survives a normal shutdown and restart of its daemon', async () => {
   const { daemon } = cluster.node(2)
   is((await cluster.node(2).exec('corosync-cfgtool', ['-H', '--force'])).code, 0)
-  while (daemon.running) await sleep(20)
+  await waitUntil(() => !daemon.running)
   const value = await confirmed(1)
   is((await write(2, 'a/y', 500)).code, 'DeadlineExceeded')
   await daemon.start()

@@ -6,12 +6,11 @@ import { once } from 'node:events'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import type { Readable } from 'node:stream'
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { CorosyncCluster } from '@quorate/testkit'
 import { equal, is, ok } from 'uvu/assert'
 import { temporaryFolder } from '../../scripts/temporary-folder.ts'
 import { clusterTest, sharedCluster, shortTokenMs } from '../support/cluster-test.ts'
-import { hangLimitMs } from '../support/wait-until.ts'
+import { hangLimitMs, waitUntil } from '../support/wait-until.ts'
 
 const test = clusterTest('quorate serve on daemons')
 
@@ -56,11 +55,10 @@ type HttpResponse = { readonly status: number; readonly body: any }
  * nothing was done, so the request is repeated. The status is 0 if nobody answers.
  */
 async function ask(nodeid: number, method: string, path: string, body?: object): Promise<HttpResponse> {
-  for (;;) {
+  return waitUntil(async () => {
     const response = await askOnce(nodeid, method, path, body)
-    if (response.status !== 503) return response
-    await sleep(100)
-  }
+    return response.status !== 503 && response
+  }, `${method} ${path} at node ${nodeid}`)
 }
 
 async function askOnce(nodeid: number, method: string, path: string, body?: object): Promise<HttpResponse> {
@@ -73,7 +71,8 @@ async function askOnce(nodeid: number, method: string, path: string, body?: obje
 }
 
 async function untilReady(...nodeids: number[]): Promise<void> {
-  for (const nodeid of nodeids) while ((await ask(nodeid, 'GET', '/readyz')).status !== 200) await sleep(100)
+  for (const nodeid of nodeids)
+    await waitUntil(async () => (await ask(nodeid, 'GET', '/readyz')).status === 200)
 }
 
 /** Calls an operation of the lock service, such as `queries/get`, and returns its result. */
@@ -90,10 +89,10 @@ const wanting = { session, id: 'x', wants: [{ mode: 'exclusive', lock: 'x' }] }
 
 /** Waits at this node until the session `later` has the lock. Each request waits for at most 50 s. */
 async function untilGranted(nodeid: number): Promise<HttpResponse['body']> {
-  for (;;) {
+  return waitUntil(async () => {
     const result = await call(nodeid, 'commands/acquire?holdMs=50000', { ...wanting, session: 'ann:later' })
-    if (result.status !== 'waiting') return result
-  }
+    return result.status !== 'waiting' && result
+  })
 }
 
 test('three services answer only clients with a known token', async () => {
@@ -134,7 +133,7 @@ test('the limits of all nodes follow a change in the map of one node', async () 
   await cluster.node(3).exec('corosync-cmapctl', ['-s', 'quorate.locks.ttlMsMin', 'u32', '9000'])
   const configured = async (): Promise<unknown> =>
     (await ask(2, 'POST', '/queries/admin/setting', { name: 'locks.ttlMsMin' })).body.result.value
-  while ((await configured()) !== 9000) await sleep(50)
+  await waitUntil(async () => (await configured()) === 9000)
 })
 
 test('locks survive a restart of all nodes', async () => {
@@ -164,7 +163,7 @@ test('quorate lock run keeps its lock when the node that it talks to is killed',
     (await call(3, 'queries/session', { session: holder.session })).expiresAtMs
   await Promise.all([end(1, 'SIGKILL'), cluster.node(1).daemon.kill('SIGKILL')])
   const last = await expiry()
-  while ((await expiry()) === last) await sleep(200)
+  await waitUntil(async () => (await expiry()) !== last)
   equal((await show(2, 'held')).holders, [holder])
   child.stdin?.end()
   equal(await exit, [5, null])
@@ -175,8 +174,9 @@ test('the last of three nodes names the missing ones, and goes on when its opera
   await ask(2, 'POST', '/commands/locks/keepAlive', { session: 'ann:later' })
   log.length = 0
   await Promise.all([end(2, 'SIGKILL'), cluster.node(2).daemon.kill('SIGKILL')])
-  while (!log.some((line) => /Nothing can be committed here: nodes 1, 2 are missing/.test(line)))
-    await sleep(100)
+  await waitUntil(() =>
+    log.some((line) => /Nothing can be committed here: nodes 1, 2 are missing/.test(line)),
+  )
   const order = '{"missing": [1, 2], "voters": [3]}'
   const options = ['--fail-with-body', '--retry', '10', '--retry-all-errors', '--unix-socket']
   const { stdout } = await cluster

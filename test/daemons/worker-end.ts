@@ -28,8 +28,10 @@ for (const { way, ended } of ways) {
     await witness.call('open', way)
     for (const group of ['left open', 'left open, too']) {
       const members = (): Promise<unknown[]> => witness.call('members', way, group)
-      await waitUntil(async () => (await members()).length === 0)
-      equal(await members(), [])
+      await waitUntil(
+        async () => (await members()).length === 0,
+        async () => JSON.stringify(await members()),
+      )
     }
   })
 }

@@ -9,7 +9,7 @@ import { suite } from 'uvu'
 import { equal, is, match, not, ok, throws } from 'uvu/assert'
 import { temporaryFolder } from '../../scripts/temporary-folder.ts'
 import { NotifySocket } from '../support/notify-socket.ts'
-import { hangLimitMs, waitUntil } from '../support/wait-until.ts'
+import { waitUntil } from '../support/wait-until.ts'
 
 const machine = defineMachine({ name: 'empty', version: 1, initial: () => ({}), reducers: {} })
 const failing = defineMachine({
@@ -67,24 +67,26 @@ function notify(replica: Replica, environment: NodeJS.ProcessEnv): SystemdNotifi
 }
 
 /** Waits for an assignment, such as `READY=1`, that matches `done`. Returns all assignments until then. */
-async function until({ socket }: Context, done: RegExp): Promise<string[]> {
+async function untilNotified({ socket }: Context, done: RegExp): Promise<string[]> {
   const lines: string[] = []
-  for (const endMs = performance.now() + hangLimitMs; performance.now() < endMs; ) {
-    lines.push(...socket.received().flat())
-    if (lines.some((line) => done.test(line))) return lines
-    await sleep(10)
-  }
-  throw new Error(`No ${done} in: ${[...new Set(lines)].join(', ')}`)
+  await waitUntil(
+    () => {
+      lines.push(...socket.received().flat())
+      return lines.some((line) => done.test(line))
+    },
+    () => `No ${done} in: ${[...new Set(lines)].join(', ')}`,
+  )
+  return lines
 }
 
 test('READY is sent when the replica is ready. Until then, the status says why it is not', async (context) => {
   await using first = await context.open(1)
   notify(first, context.environment)
-  const before = await until(context, /^STATUS=not primary \(.*, missing nodes: 2\)/)
+  const before = await untilNotified(context, /^STATUS=not primary \(.*, missing nodes: 2\)/)
   not.ok(before.includes('READY=1'))
   await using second = await context.open(2)
   await second.ready()
-  await until(context, /^READY=1$/)
+  await untilNotified(context, /^READY=1$/)
 })
 
 test('the loss of the majority and its return are each reported once', async (context) => {
@@ -92,18 +94,18 @@ test('the loss of the majority and its return are each reported once', async (co
   await using second = await context.open(2)
   await second.ready()
   notify(first, context.environment)
-  await until(context, /^READY=1$/)
+  await untilNotified(context, /^READY=1$/)
   context.network.partition([[1], [2]])
-  const lines = await until(context, /^STATUS=not primary/)
+  const lines = await untilNotified(context, /^STATUS=not primary/)
   context.network.heal()
-  lines.push(...(await until(context, /^STATUS=primary, members: 2/)))
+  lines.push(...(await untilNotified(context, /^STATUS=primary, members: 2/)))
   equal(lines, [...new Set(lines)])
 })
 
 test('STOPPING is sent once, and nothing after it', async (context) => {
   const [first, second] = [await context.open(1), await context.open(2)]
   const systemd = notify(first, context.environment)
-  await until(context, /^READY=1$/)
+  await untilNotified(context, /^READY=1$/)
   systemd.stopping()
   systemd.stopping()
   await Promise.all([first.close(), second.close()])
@@ -117,7 +119,7 @@ test('NOTIFY_SOCKET can name a socket in the abstract namespace, with an @', asy
   const socket = new NotifySocket(`\0${name}`)
   await using first = await context.open(1)
   notify(first, { NOTIFY_SOCKET: `@${name}` })
-  await until({ ...context, socket }, /^STATUS=/)
+  await untilNotified({ ...context, socket }, /^STATUS=/)
   socket.close()
 })
 
@@ -140,8 +142,8 @@ test('while the event loop runs, WATCHDOG is sent twice per interval. Until READ
   equal(context.socket.received().flat(), [])
   await using second = await context.open(2)
   await second.ready()
-  await until(context, /^READY=1$/)
-  equal([...new Set(await until(context, /^WATCHDOG/))], ['WATCHDOG=1'])
+  await untilNotified(context, /^READY=1$/)
+  equal([...new Set(await untilNotified(context, /^WATCHDOG/))], ['WATCHDOG=1'])
 })
 
 test('the watchdog is raised before a migration blocks the event loop, and lowered afterwards', async (context) => {
@@ -166,11 +168,11 @@ test('the watchdog is raised before a migration blocks the event loop, and lower
   await using first = await open(1)
   const old = await context.open(2)
   notify(first, { ...context.environment, WATCHDOG_USEC: '10000000' })
-  await until(context, /^READY=1$/)
+  await untilNotified(context, /^READY=1$/)
   await old.close()
   await using second = await open(2)
   await second.ready()
-  lines.push(...(await until(context, /^WATCHDOG_USEC=10000000$/)))
+  lines.push(...(await untilNotified(context, /^WATCHDOG_USEC=10000000$/)))
   const before = lines.slice(0, lines.indexOf('migrate'))
   equal(before.slice(-2), ['STATUS=migrating the state', 'WATCHDOG_USEC=600000000'])
 })
@@ -189,9 +191,9 @@ test('a replica that has stopped by itself sends no WATCHDOG', async (context) =
   const transport = context.network.node(1)
   await using replica = await openReplica({ machine: failing, group: 'failing', transport, voters: [1] })
   notify(replica, { ...context.environment, WATCHDOG_USEC: '20000' })
-  await until(context, /^READY=1$/)
+  await untilNotified(context, /^READY=1$/)
   await replica.submit.fail().catch(() => {})
-  const lines = await until(context, /^STATUS=ended: /)
+  const lines = await untilNotified(context, /^STATUS=ended: /)
   match(lines.find((line) => line.startsWith('STATUS=ended')) ?? '', /Too deep, in a bug/)
   await sleep(100)
   context.socket.received()
@@ -205,7 +207,7 @@ test('if the replica has already stopped, notifySystemd reports its end, with at
   await replica.submit.fail().catch(() => {})
   await waitUntil(() => replica.status.ended !== null)
   notify(replica, { ...context.environment, WATCHDOG_USEC: '20000' })
-  const lines = await until(context, /^STATUS=ended: /)
+  const lines = await untilNotified(context, /^STATUS=ended: /)
   await sleep(100)
   lines.push(...context.socket.received().flat())
   ok(lines.filter((line) => line === 'WATCHDOG=1').length <= 1, lines.join(', '))

@@ -69,7 +69,10 @@ async function waitForOutput(child: ChildProcess, expected: RegExp): Promise<str
   let [output, hasEnded] = ['', false]
   for (const stream of [child.stdout, child.stderr]) stream?.on('data', (text) => (output += text))
   child.on('close', () => (hasEnded = true))
-  await waitUntil(() => hasEnded || expected.test(output))
+  await waitUntil(
+    () => hasEnded || expected.test(output),
+    () => output,
+  )
   match(output, expected, output)
   return expected.exec(output)?.[1]
 }

@@ -10,9 +10,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { type ClusterNode, CorosyncCluster, type Output } from '@quorate/testkit'
 import { is, match, not } from 'uvu/assert'
 import { temporaryFolder } from '../../scripts/temporary-folder.ts'
-import { until } from '../etcd/hosts.ts'
 import { clusterTest } from '../support/cluster-test.ts'
-import { hangLimitMs } from '../support/wait-until.ts'
+import { hangLimitMs, waitUntil } from '../support/wait-until.ts'
 
 const pacemakerd = '/usr/sbin/pacemakerd'
 const test = clusterTest(
@@ -157,10 +156,10 @@ async function takeAlert(): Promise<string[]> {
 }
 
 async function untilBothOnline(): Promise<void> {
-  await until('Pacemaker runs the tag on the second host', async () => {
+  await waitUntil(async () => {
     const { stdout } = await a.node.exec('crm_resource', ['--locate', '--resource', 'primary.tag'])
     return stdout.includes('node2')
-  })
+  }, 'Pacemaker runs the tag on the second host')
 }
 
 test('two hosts begin a group with the policy votequorum', async () => {
@@ -176,11 +175,11 @@ test('two hosts begin a group with the policy votequorum', async () => {
     await host.install()
     host.start()
   }
-  await until('the group confirms a change', () => put(a, 'both'))
-  await until('Pacemaker takes its configuration', async () => {
+  await waitUntil(() => put(a, 'both'), 'the group confirms a change')
+  await waitUntil(async () => {
     const args = ['--replace', '--scope', 'configuration', '--xml-text', configuration]
     return (await a.node.exec('cibadmin', args)).code === 0
-  })
+  }, 'Pacemaker takes its configuration')
   await untilBothOnline()
 })
 
@@ -196,7 +195,7 @@ test('a job runs where Pacemaker has started its tag', async () => {
 
 test('the survivor continues after the fencing, and not before', async () => {
   await cluster.partition([[1], [2]])
-  await until('the first host fences', async () => existsSync(file('fencing.node1')))
+  await waitUntil(async () => existsSync(file('fencing.node1')), 'the first host fences')
   // Corosync calls both sides quorate, and both would have had time to continue.
   await sleep(3000)
   for (const host of [a, b]) not.ok(await put(host, 'too early'))
@@ -206,7 +205,7 @@ test('the survivor continues after the fencing, and not before', async () => {
   firstAlert = await takeAlert()
   rmSync(file('off'))
   match(await a.quorate(...firstAlert), 'Node 2 counts as fenced')
-  await until('the survivor confirms a change', () => put(a, 'alone'))
+  await waitUntil(() => put(a, 'alone'), 'the survivor confirms a change')
   match(await whereItRuns(), 'node1')
 })
 
@@ -214,9 +213,9 @@ test('the other host returns with all data', async () => {
   await cluster.heal()
   await b.node.daemon.start()
   b.start()
-  await until('the host is ready', async () => (await b.ask('GET', '/readyz')).endsWith(' 200'))
+  await waitUntil(async () => (await b.ask('GET', '/readyz')).endsWith(' 200'), 'the host is ready')
   match(await b.ask('GET', '/keys/k?stale=true'), 'alone')
-  await until('the group confirms a change', () => put(b, 'both again'))
+  await waitUntil(() => put(b, 'both again'), 'the group confirms a change')
 })
 
 test('the same alert does not apply to the new process, in the next partition', async () => {

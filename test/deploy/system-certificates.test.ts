@@ -7,7 +7,6 @@ import { createServer, type Server } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { Node, NoResponse } from '@quorate/client/base'
 import { MemoryNetwork, openReplica } from '@quorate/core'
 import { jobs } from '@quorate/jobs'
@@ -15,6 +14,7 @@ import { type JobsReplica, runJobs } from '@quorate/jobs/internal'
 import { suite } from 'uvu'
 import { is, match } from 'uvu/assert'
 import { certify } from '../support/self-signed-certificate.ts'
+import { waitUntil } from '../support/wait-until.ts'
 
 interface Context {
   folder: string
@@ -56,7 +56,7 @@ test.after(async ({ replica, server, folder }) => {
 /** Runs the job. Returns why it has failed, or `succeeded`. */
 async function request({ replica }: Context): Promise<string> {
   await replica.submit.run({ name: 'a', by: 'ann' })
-  while (replica.state.openRuns > 0) await sleep(5)
+  await waitUntil(() => replica.state.openRuns === 0)
   const [, run] = [...replica.state.runs].at(-1) ?? []
   return run?.message || `${run?.status}`
 }

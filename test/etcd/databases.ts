@@ -3,7 +3,8 @@
 import { type ChildProcess, execFileSync } from 'node:child_process'
 import { mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs'
 import { peers } from '../support/peers.ts'
-import { type Hosts, until } from './hosts.ts'
+import { waitUntil } from '../support/wait-until.ts'
+import type { Hosts } from './hosts.ts'
 
 export const timeouts = { ttl: 60, loop_wait: 5, retry_timeout: 25 }
 
@@ -63,7 +64,7 @@ export class Databases {
 
   async untilSql(member: number, statement: string, expected: string): Promise<void> {
     const holds = async (): Promise<boolean> => (await this.sql(member, statement)) === expected
-    await until(`${statement} gives ${expected}`, holds).catch((error) => {
+    await waitUntil(holds, `${statement} gives ${expected}`).catch((error) => {
       throw new Error(`${error.message}\n${this.readLog(member).slice(-4_000)}`)
     })
   }

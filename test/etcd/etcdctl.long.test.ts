@@ -56,7 +56,10 @@ function start(args: string) {
   return {
     output: () => output,
     async shows(expected: RegExp): Promise<void> {
-      await waitUntil(() => expected.test(output) || child.exitCode !== null)
+      await waitUntil(
+        () => expected.test(output) || child.exitCode !== null,
+        () => output,
+      )
       match(output, expected)
     },
     async stop(): Promise<void> {

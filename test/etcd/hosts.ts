@@ -4,26 +4,14 @@ import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { chmodSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { type ClusterNode, CorosyncCluster } from '@quorate/testkit'
-import { is, ok } from 'uvu/assert'
+import { is } from 'uvu/assert'
 import { temporaryFolder } from '../../scripts/temporary-folder.ts'
 import { hangLimitMs, waitUntil } from '../support/wait-until.ts'
 
 const quorate = [...process.execArgv, 'services/quorate/src/main.ts']
 
 export const nodeids = [1, 2, 3]
-
-/** Waits until a condition holds that costs a process or a request. */
-export async function until(what: string, holds: () => Promise<boolean>): Promise<void> {
-  let hasHeld = false
-  await waitUntil(async () => {
-    hasHeld = await holds()
-    if (!hasHeld) await sleep(500)
-    return hasHeld
-  })
-  ok(hasHeld, what)
-}
 
 export class Hosts implements AsyncDisposable {
   /** Everybody may read this folder. It has the authority's certificate as `ca.pem`. */
@@ -51,10 +39,10 @@ export class Hosts implements AsyncDisposable {
     await hosts.#untilReady()
     await hosts.quorate('tls', 'enable')
     writeFileSync(hosts.file('ca.pem'), await hosts.quorate('tls', 'ca'))
-    await until('all nodes advertise TLS', async () => {
+    await waitUntil(async () => {
       const members = await hosts.quorate('members')
       return hosts.urls.every((url) => members.includes(url))
-    })
+    }, 'all nodes advertise TLS')
     return hosts
   }
 
@@ -93,7 +81,10 @@ export class Hosts implements AsyncDisposable {
     service.kill('SIGKILL')
     await exit
     this.#serve(nodeid)
-    await until('the group commits', async () => (await this.#tryQuorate(['kv', 'put', 'a', 'b'])).code === 0)
+    await waitUntil(
+      async () => (await this.#tryQuorate(['kv', 'put', 'a', 'b'])).code === 0,
+      'the group commits',
+    )
   }
 
   async revive(nodeid: number): Promise<void> {
@@ -125,6 +116,6 @@ export class Hosts implements AsyncDisposable {
   }
 
   #untilReady(): Promise<void> {
-    return until('all nodes are ready', async () => (await this.#tryQuorate(['status'])).code === 0)
+    return waitUntil(async () => (await this.#tryQuorate(['status'])).code === 0, 'all nodes are ready')
   }
 }

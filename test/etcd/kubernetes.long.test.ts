@@ -5,7 +5,8 @@ import { openSync, readFileSync, writeFileSync } from 'node:fs'
 import { equal, is, match, ok } from 'uvu/assert'
 import { clusterTest } from '../support/cluster-test.ts'
 import { findMissing, peers } from '../support/peers.ts'
-import { Hosts, until } from './hosts.ts'
+import { waitUntil } from '../support/wait-until.ts'
+import { Hosts } from './hosts.ts'
 
 const test = clusterTest('Kubernetes', findMissing('apiserver', 'controllerManager', 'kubectl'))
 
@@ -44,10 +45,10 @@ async function kubectl(args: string, input?: object): Promise<string> {
 }
 
 const untilCount = (what: string, count: number): Promise<void> =>
-  until(`there are ${count} ${what}`, async () => {
+  waitUntil(async () => {
     const { code, stdout } = await tryKubectl(`get ${what} -o name`)
     return code === 0 && stdout.split('\n').length - 1 === count
-  })
+  }, `there are ${count} ${what}`)
 
 const configMap = (name: string, data: object = {}, metadata: object = {}) => ({
   ...{ apiVersion: 'v1', kind: 'ConfigMap', data },
@@ -90,7 +91,7 @@ test('the API server and the controllers start', async () => {
     'token-auth-file': hosts.file('tokens.csv'),
     'authorization-mode': 'RBAC',
   })
-  await until('the API server is ready', async () => (await tryKubectl('get --raw /readyz')).code === 0)
+  await waitUntil(async () => (await tryKubectl('get --raw /readyz')).code === 0, 'the API server is ready')
   start(peers.controllerManager, {
     kubeconfig: hosts.file('kubeconfig'),
     'secure-port': 0,
@@ -133,10 +134,10 @@ test('objects are created, changed, listed in pages, watched and deleted', async
 test('a deployment gets its pods while a host is dead, and they are collected after the host has returned', async () => {
   await hosts.kill(2)
   // The client sends calls to the dead host until its pings have failed, as it does with etcd.
-  await until('the deployment exists', async () => {
+  await waitUntil(async () => {
     const { code, stderr } = await tryKubectl('create deployment web --image=none --replicas=20')
     return code === 0 || stderr.includes('already exists')
-  })
+  }, 'the deployment exists')
   await untilCount('pods', 20)
   await hosts.revive(2)
   await kubectl('delete deployment web')
@@ -153,14 +154,18 @@ test('events expire, old versions are compacted, and the namespace can be delete
   await kubectl('create -f -', event)
   await untilCount('events', 0)
   const old = `get --raw ${maps}?resourceVersionMatch=Exact&resourceVersion=${firstVersion}&limit=1`
-  await until('the old version is gone', async () => /Expired|too old/.test((await tryKubectl(old)).stderr))
+  await waitUntil(
+    async () => /Expired|too old/.test((await tryKubectl(old)).stderr),
+    'the old version is gone',
+  )
   // A connection from before the death of host 2 fails only when it is used again.
-  await until('the namespace is deleted', async () => {
+  await waitUntil(async () => {
     const { code, stderr } = await tryKubectl('delete namespace shop --wait=false')
     return code === 0 || stderr.includes('NotFound')
-  })
-  await until('the namespace is gone', async () =>
-    /NotFound/.test((await tryKubectl('get namespace shop')).stderr),
+  }, 'the namespace is deleted')
+  await waitUntil(
+    async () => /NotFound/.test((await tryKubectl('get namespace shop')).stderr),
+    'the namespace is gone',
   )
   ok((await kubectl('get --raw /readyz')).startsWith('ok'))
 })

@@ -9,9 +9,9 @@ import { equal, is, match, not, ok } from 'uvu/assert'
 import { clusterTest } from '../support/cluster-test.ts'
 import { findMissing, peers } from '../support/peers.ts'
 import { certify } from '../support/self-signed-certificate.ts'
-import { hangLimitMs } from '../support/wait-until.ts'
+import { hangLimitMs, waitUntil } from '../support/wait-until.ts'
 import { Databases } from './databases.ts'
-import { Hosts, until } from './hosts.ts'
+import { Hosts } from './hosts.ts'
 import { formatFlags } from './real-etcd.ts'
 
 const test = clusterTest(
@@ -67,7 +67,7 @@ async function startEtcd(dataDir: string): Promise<void> {
   const options = { 'data-dir': dataDir, 'listen-client-urls': urls, 'advertise-client-urls': urls }
   const tls = { 'cert-file': hosts.file('etcd.crt'), 'key-file': hosts.file('etcd.key') }
   etcd = spawn('etcd', peers.etcd, formatFlags({ ...options, ...tls, 'bcrypt-cost': 4 }))
-  await until('etcd runs', async () => (await tryEtcdctl(etcdUrl(), 'endpoint', 'health')).code === 0)
+  await waitUntil(async () => (await tryEtcdctl(etcdUrl(), 'endpoint', 'health')).code === 0, 'etcd runs')
   const users = Object.entries(passwords).flatMap(([name, password]) => [
     `user add ${name}:${password}`,
     `user grant-role ${name} root`,
@@ -84,8 +84,9 @@ function startProxy(target: string): void {
 async function expectClientsToFollow(url: string, number: number): Promise<void> {
   const curl = async (...args: string[]) => (await hosts.clientHost.exec('curl', ['-sS', ...args])).stdout
   await etcdctl(url, 'put', 'traefik/http/services/shop/loadbalancer/servers/0/url', `http://shop-${number}`)
-  await until(`Traefik has route ${number}`, async () =>
-    (await curl('127.0.0.1:8080/api/http/services')).includes(`shop-${number}`),
+  await waitUntil(
+    async () => (await curl('127.0.0.1:8080/api/http/services')).includes(`shop-${number}`),
+    `Traefik has route ${number}`,
   ).catch((error) => {
     throw new Error(`${error.message}\n${readFileSync(hosts.file('traefik.log'), 'utf8').slice(-4_000)}`)
   })
@@ -105,7 +106,7 @@ const readLeader = async (url: string): Promise<unknown> =>
 async function untilRenewed(): Promise<void> {
   const count = (): number => databases.readLog(1).split('the leader with the lock').length
   const before = count()
-  await until('db1 has renewed its lease', async () => count() > before + 1)
+  await waitUntil(async () => count() > before + 1, 'db1 has renewed its lease')
 }
 
 test('Patroni and Traefik run on etcd', async () => {
@@ -124,7 +125,7 @@ test('Patroni and Traefik run on etcd', async () => {
   const reach = { hosts: [proxyAddress], use_proxies: true, cacert: hosts.file('both.pem') }
   databases = new Databases(hosts, { ...reach, password: passwords['patroni'] })
   databases.start(1)
-  await until('db1 leads', async () => databases.readLog(1).includes('the leader with the lock'))
+  await waitUntil(async () => databases.readLog(1).includes('the leader with the lock'), 'db1 leads')
   databases.start(2)
   is(await databases.sql(1, 'create table orders (id int)'), 'CREATE TABLE')
   const provider = { endpoints: proxyAddress, username: 'traefik', password: passwords['traefik'] }

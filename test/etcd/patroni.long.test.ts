@@ -6,8 +6,9 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { equal, is, not } from 'uvu/assert'
 import { clusterTest } from '../support/cluster-test.ts'
 import { findMissing, peers } from '../support/peers.ts'
+import { waitUntil } from '../support/wait-until.ts'
 import { Databases, timeouts } from './databases.ts'
-import { Hosts, nodeids, until } from './hosts.ts'
+import { Hosts, nodeids } from './hosts.ts'
 
 const test = clusterTest('Patroni', findMissing('patroni', 'postgres'))
 
@@ -23,7 +24,7 @@ test('the first database leads, and the second follows it', async () => {
   const addresses = hosts.urls.map((url) => new URL(url).host)
   databases = new Databases(hosts, { hosts: addresses, cacert: hosts.file('ca.pem'), password: token })
   first = databases.start(1)
-  await until('db1 leads', async () => databases.readLog(1).includes('the leader with the lock'))
+  await waitUntil(async () => databases.readLog(1).includes('the leader with the lock'), 'db1 leads')
   databases.start(2)
   is(await databases.sql(1, 'create table orders as select 7 as id'), 'SELECT 1')
   await databases.untilSql(2, 'select id from orders', '7')
@@ -38,9 +39,9 @@ test('the death of any one host causes no fail-over of the database', async () =
     // The loop that meets the dead host ends within `retry_timeout`. Then the leader renews its lease, or steps down.
     await sleep(1_000 * timeouts.loop_wait)
     const loops = countLoops()
-    await until(
-      'db1 leads again',
+    await waitUntil(
       async () => countLoops() >= loops + 2 || /demot/i.test(databases.readLog(1)),
+      'db1 leads again',
     )
     not.match(databases.readLog(1), /demot/i)
     await hosts.revive(nodeid)

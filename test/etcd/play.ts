@@ -4,6 +4,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Random } from '@quorate/testkit/simulation'
 import type { Root } from 'protobufjs'
+import { waitUntil } from '../support/wait-until.ts'
 import { type Call, type Interface, openGateway, openGrpc } from './interfaces.ts'
 import { type Message, Requests, type Revisions } from './requests.ts'
 
@@ -123,11 +124,10 @@ class Player {
     const isProgress = ({ watch_id, header, created }: Message): boolean =>
       watch_id === '-1' && !created && Number(header.revision) >= this.#revisions.present
     const responded = this.#readUntil(isProgress)
-    let response: Message | undefined
-    while (response === undefined) {
+    const response = await waitUntil(() => {
       this.#stream?.send(request)
-      response = await Promise.race([responded, sleep(50, undefined)])
-    }
+      return Promise.race([responded, sleep(50, undefined)])
+    })
     this.#note('grpc', 'Watch/Watch', request, { ...response, events: Object.fromEntries(this.#events) })
     for (const id of this.#events.keys()) this.#events.set(id, [])
   }

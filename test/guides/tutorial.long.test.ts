@@ -73,7 +73,10 @@ async function follow(page: string): Promise<void> {
     else {
       const started = start(text)
       server = started
-      await waitUntil(() => started.output.includes('in a browser') || started.child.exitCode !== null)
+      await waitUntil(
+        () => started.output.includes('in a browser') || started.child.exitCode !== null,
+        () => started.output,
+      )
       match(started.output, 'listens on', `${text}${started.output}${started.errors}`)
     }
   }

@@ -1,8 +1,7 @@
 // Runs the nemesis from its command line: three runs of 60 seconds at the same time, an interrupted one, and one with
 // wrong arguments.
 
-import { setTimeout as sleep } from 'node:timers/promises'
-import { equal, is, match, ok } from 'uvu/assert'
+import { is, match, ok } from 'uvu/assert'
 import { clusterTest } from '../support/cluster-test.ts'
 import { networksBelow, processesIn } from '../support/processes.ts'
 import { waitUntil } from '../support/wait-until.ts'
@@ -12,10 +11,11 @@ import type { RegisterStats } from './registers/workload.ts'
 const test = clusterTest('nemesis')
 
 async function untilSaid(ran: NemesisProcess, pattern: RegExp): Promise<void> {
-  while (!pattern.test(ran.stdout)) {
-    is(ran.child.exitCode, null, ran.stderr)
-    await sleep(20)
-  }
+  await waitUntil(
+    () => pattern.test(ran.stdout) || ran.child.exitCode !== null,
+    () => ran.stdout,
+  )
+  ok(pattern.test(ran.stdout), ran.stderr)
 }
 
 /** Runs the nemesis for a minute. */
@@ -48,8 +48,10 @@ test('an interrupt ends the run and leaves nothing behind', async () => {
   ok(processesIn(networks).length > 0)
   ran.child.kill('SIGINT')
   is(await exitCode(ran), 130)
-  await waitUntil(() => processesIn(networks).length === 0)
-  equal(processesIn(networks), [])
+  await waitUntil(
+    () => processesIn(networks).length === 0,
+    () => JSON.stringify(processesIn(networks)),
+  )
 })
 
 test('wrong arguments are refused, and the error says what is allowed', async () => {

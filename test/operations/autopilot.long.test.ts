@@ -1,7 +1,6 @@
 // The voters follow a node list that somebody else manages, as pcs and pvecm do: on real daemons, by reloads alone.
 
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { type Status, StoreClient } from '@quorate/client'
 import type { ConfSection } from '@quorate/cmap-config'
 import { CorosyncCluster } from '@quorate/testkit'
@@ -9,7 +8,7 @@ import { equal, is, match, not } from 'uvu/assert'
 import { temporaryFolder } from '../../scripts/temporary-folder.ts'
 import { clusterTest, longTokenMs } from '../support/cluster-test.ts'
 import { port, ServiceProcess } from '../support/service-process.ts'
-import { hangLimitMs } from '../support/wait-until.ts'
+import { hangLimitMs, waitUntil } from '../support/wait-until.ts'
 
 const test = clusterTest('the autopilot on daemons')
 
@@ -51,13 +50,16 @@ async function list(...nodeids: readonly number[]): Promise<void> {
 
 /** Waits until the status of a node fulfils a condition, and returns it. */
 async function untilStatus(nodeid: number, holds: (status: Status) => boolean): Promise<Status> {
-  for (const endMs = performance.now() + hangLimitMs; ; await sleep(200)) {
-    const { stdout } = await cluster
-      .node(nodeid)
-      .exec('curl', ['--fail', '--silent', `127.0.0.1:${port}/queries/admin/status`])
-    if (stdout !== '' && holds(JSON.parse(stdout).result)) return JSON.parse(stdout).result
-    if (performance.now() > endMs) throw new Error(`${holds}\n${stdout}\n${log.slice(-20).join('\n')}`)
-  }
+  const request = ['--fail', '--silent', `127.0.0.1:${port}/queries/admin/status`]
+  let text = ''
+  await waitUntil(
+    async () => {
+      text = (await cluster.node(nodeid).exec('curl', request)).stdout
+      return text !== '' && holds(JSON.parse(text).result)
+    },
+    () => `${holds}\n${text}\n${log.slice(-20).join('\n')}`,
+  )
+  return JSON.parse(text).result
 }
 
 /** Waits until node 1 shows these voters, and these standbys that are ready. */

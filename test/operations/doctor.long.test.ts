@@ -72,10 +72,13 @@ async function diagnose({ nodeid = 1, through = ['env'] }: Way = {}): Promise<(c
 /** Diagnoses until a finding matches. */
 async function awaitFinding(check: string, expected: RegExp): Promise<void> {
   let found = ''
-  await waitUntil(async () => {
-    found = (await diagnose())(check)
-    return expected.test(found)
-  })
+  await waitUntil(
+    async () => {
+      found = (await diagnose())(check)
+      return expected.test(found)
+    },
+    () => found,
+  )
   match(found, expected)
 }
 
@@ -89,7 +92,6 @@ test('a healthy host passes without a service, and nothing is left behind', asyn
   match(finding('disk'), /^(ok|warning): (A sync in .* ms|.* is in RAM)/)
   equal(readdirSync(storage), [])
   await waitUntil(() => listShm().length === 2)
-  is(listShm().length, 2)
 })
 
 test('a user who is not root learns what could not be checked', async () => {

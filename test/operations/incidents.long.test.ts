@@ -2,7 +2,6 @@
 // cause and the fix, and the shipped alert rules must fire for the metrics of the nodes.
 
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { CorosyncCluster } from '@quorate/testkit'
 import { equal, is, match, not } from 'uvu/assert'
 import { temporaryFolder } from '../../scripts/temporary-folder.ts'
@@ -11,7 +10,7 @@ import { NodeService } from '../nemesis/jobs/node-service.ts'
 import { listFiringAlerts, promtoolProblem } from '../support/alerts.ts'
 import { clusterTest } from '../support/cluster-test.ts'
 import { port, program } from '../support/service-process.ts'
-import { hangLimitMs } from '../support/wait-until.ts'
+import { hangLimitMs, waitUntil } from '../support/wait-until.ts'
 
 const test = clusterTest('incidents', promtoolProblem)
 
@@ -47,19 +46,23 @@ async function quorate(nodeid: number, ...args: string[]): Promise<string> {
   return `${code}: ${stdout}${stderr}`
 }
 
-async function until(pattern: RegExp, read: () => string | Promise<string>): Promise<string> {
-  for (const endMs = performance.now() + hangLimitMs; ; await sleep(200)) {
-    const text = await read()
-    if (pattern.test(text)) return text
-    if (performance.now() > endMs) throw new Error(`No match for ${pattern} in:\n${text}`)
-  }
+async function untilMatch(pattern: RegExp, read: () => string | Promise<string>): Promise<string> {
+  let text = ''
+  await waitUntil(
+    async () => {
+      text = await read()
+      return pattern.test(text)
+    },
+    () => `No match for ${pattern} in:\n${text}`,
+  )
+  return text
 }
 
 const untilStatus = (nodeid: number, pattern: RegExp): Promise<string> =>
-  until(pattern, () => quorate(nodeid, 'status'))
+  untilMatch(pattern, () => quorate(nodeid, 'status'))
 
 const untilLogged = (nodeid: number, pattern: RegExp): Promise<string> =>
-  until(pattern, () => logs.get(nodeid)?.join('\n') ?? '')
+  untilMatch(pattern, () => logs.get(nodeid)?.join('\n') ?? '')
 
 /** Waits until `quorate status` and the log of a node say the same. Returns the status. */
 async function untilReported(nodeid: number, cause: string, hint: string): Promise<string> {
@@ -89,7 +92,7 @@ async function assertAlerts(...expected: readonly string[]): Promise<void> {
 
 async function untilCalm(): Promise<void> {
   for (const nodeid of nodeids)
-    await until(/"message":"All nodes are ready"/, () => request(nodeid, '/queries/admin/status'))
+    await untilMatch(/"message":"All nodes are ready"/, () => request(nodeid, '/queries/admin/status'))
   calmMetrics = await scrape()
   for (const lines of logs.values()) lines.length = 0
 }
@@ -139,7 +142,7 @@ test('a blank node that joins', async () => {
   await cluster.impair({ delayMs: 50 })
   startBlank(3)
   // The command would take too long to start. It prints this field.
-  await until(
+  await untilMatch(
     /Node 3: This replica is catching up from entry \d+ to \d+, and has received .* from node [12]\. Wait/,
     async () => JSON.parse(await request(1, '/queries/admin/status')).result.standing.message,
   )

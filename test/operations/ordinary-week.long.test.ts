@@ -38,18 +38,8 @@ async function get<T>(nodeid: number, path: string): Promise<T> {
   }
 }
 
-async function until(what: string, holds: () => boolean | Promise<boolean>): Promise<void> {
-  let hasHeld = false
-  await waitUntil(async () => {
-    await sleep(200)
-    hasHeld = await holds()
-    return hasHeld
-  })
-  ok(hasHeld, what)
-}
-
 const untilStatus = (nodeid: number, what: string, holds: (status: Status) => boolean): Promise<void> =>
-  until(what, async () => holds(await get(nodeid, '/queries/admin/status')))
+  waitUntil(async () => holds(await get(nodeid, '/queries/admin/status')), what)
 
 const untilReady = (nodeid: number): Promise<void> =>
   untilStatus(nodeid, 'all are ready', ({ standing }) =>
@@ -125,7 +115,9 @@ test('a dead host ends no work on the others, before and after a reload to a lon
   const working = new AbortController()
   const handler = async ({ job, signal }: { readonly job: string; readonly signal: AbortSignal }) => {
     writeFileSync(join(folder, 'began'), `${job}\n`, { flag: 'a' })
-    while (!existsSync(join(folder, 'end'))) await sleep(500, null, { signal })
+    // The handler runs through all steps of the test, which take longer than one wait may.
+    await waitUntil(() => signal.aborted || existsSync(join(folder, 'end')), job, 10 * hangLimitMs)
+    signal.throwIfAborted()
   }
   const worked = application.work({ handler }, working.signal)
   // One after the other, so that the renewals of their leases are spread. Some commands ask the doomed node first.
@@ -144,7 +136,7 @@ test('a dead host ends no work on the others, before and after a reload to a lon
       ...(place % 2 === 0 && { lock: job }),
     })
     await client.run(job)
-    await until(`${lock} and ${job} have begun`, () => began('work-').length === 2 * (place + 1))
+    await waitUntil(() => began('work-').length === 2 * (place + 1), `${lock} and ${job} have begun`)
   }
 
   const sessions = async () =>
@@ -159,8 +151,9 @@ test('a dead host ends no work on the others, before and after a reload to a lon
     for (const { code, stderr } of await Promise.all([late, saved]))
       equal([code, stderr.replaceAll(/^(quorate: )?Waiting for .*\n/gm, '')], [0, ''])
     const { clusterTimeMs } = await get<Status>(2, '/queries/admin/status')
-    await until('each session was renewed, or has ended', async () =>
-      (await sessions()).every(({ expiresAtMs, ttlMs }) => expiresAtMs - ttlMs > clusterTimeMs),
+    await waitUntil(
+      async () => (await sessions()).every(({ expiresAtMs, ttlMs }) => expiresAtMs - ttlMs > clusterTimeMs),
+      'each session was renewed, or has ended',
     )
     const ended = (await runsOf(2, 'work-')).filter(({ endedMs }) => endedMs)
     is((await sessions()).length, count + count / 2, JSON.stringify({ messages, ended }))
@@ -171,14 +164,18 @@ test('a dead host ends no work on the others, before and after a reload to a lon
 
   cluster.configure((conf) => conf.set('totem.token', 10_000))
   await cluster.node(2).reload()
-  await until('all sessions have the new default', async () =>
-    (await sessions()).every(({ ttlMs }) => ttlMs === 65_575),
+  await waitUntil(
+    async () => (await sessions()).every(({ ttlMs }) => ttlMs === 65_575),
+    'all sessions have the new default',
   )
   await loseHost()
 
   open('end')
   equal([await Promise.all(commands), messages], [Array(count).fill([0, null]), []])
-  await until('all runs have ended', async () => (await runsOf(2, 'work-')).every(({ endedMs }) => endedMs))
+  await waitUntil(
+    async () => (await runsOf(2, 'work-')).every(({ endedMs }) => endedMs),
+    'all runs have ended',
+  )
   equal(
     (await runsOf(2, 'work-')).map(({ status, attempt }) => [status, attempt]),
     Array(count).fill(['succeeded', 1]),
@@ -210,20 +207,25 @@ test('a rolling restart loses and repeats no run', async () => {
   } as const
   for (const [name, spec] of Object.entries(specs)) await client.put(name, spec)
   for (const { id } of cluster.nodes) {
-    await until(`node ${id} is at work`, async () =>
-      (await runsOf(id, 'roll-')).some(({ node, status }) => node === id && status === 'running'),
+    await waitUntil(
+      async () => (await runsOf(id, 'roll-')).some(({ node, status }) => node === id && status === 'running'),
+      `node ${id} is at work`,
     )
     match(await stop(id), /stops once its work has finished: jobs\/run \d+ of roll-/)
     const awayMs = Date.now()
-    await until('a time passes while the node is away', async () =>
-      (await runsOf((id % 3) + 1, 'roll-every')).some(({ dueMs }) => dueMs > awayMs),
+    await waitUntil(
+      async () => (await runsOf((id % 3) + 1, 'roll-every')).some(({ dueMs }) => dueMs > awayMs),
+      'a time passes while the node is away',
     )
     start(id)
     await untilReady(id)
   }
   // Without a schedule, the jobs begin no more runs, and those that wait still take place.
   for (const [name, { every: _, ...spec }] of Object.entries(specs)) await client.put(name, spec)
-  await until('all runs have ended', async () => (await runsOf(1, 'roll-')).every(({ endedMs }) => endedMs))
+  await waitUntil(
+    async () => (await runsOf(1, 'roll-')).every(({ endedMs }) => endedMs),
+    'all runs have ended',
+  )
   const runs = await runsOf(1, 'roll-')
   equal([...new Set(runs.map(({ status }) => status))], ['succeeded'])
   equal(began('roll-').sort(), runs.map(({ id }) => `roll-${id}`).sort())
@@ -259,7 +261,7 @@ test('a node stops at the end of its drain time, or at a second signal', async (
   await using client = jobClient(2)
   await client.put('long', { command: waitFor('never', 'long'), tag: 'doomed' })
   await client.run('long')
-  await until('the run has begun', () => began('long').length === 1)
+  await waitUntil(() => began('long').length === 1, 'the run has begun')
   const stopped = stop(1)
   await untilStatus(2, 'node 1 drains', ({ nodes }) => nodes[0]?.drain?.until === 'restart')
   // An earlier signal would count as a copy of the first.
@@ -267,7 +269,7 @@ test('a node stops at the end of its drain time, or at a second signal', async (
   services.get(1)?.child.kill('SIGTERM')
   match(await stopped, /a second signal has arrived\. It aborts: .* of long/)
   start(1, '--drain-timeout', '1')
-  await until('the run has begun again', () => began('long').length === 2)
+  await waitUntil(() => began('long').length === 2, 'the run has begun again')
   match(await stop(1), /--drain-timeout is 1 s\. It aborts: .* of long/)
 })
 

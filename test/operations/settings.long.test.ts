@@ -1,7 +1,6 @@
 // The settings of the group on real daemons: changes with corosync-cmapctl, restarts, reloads and a partition.
 
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { Setting } from '@quorate/client'
 import { type AdminClient, connect } from '@quorate/client'
 import { CorosyncCluster } from '@quorate/testkit'
@@ -9,7 +8,7 @@ import { equal, is, match } from 'uvu/assert'
 import { temporaryFolder } from '../../scripts/temporary-folder.ts'
 import { clusterTest, longTokenMs } from '../support/cluster-test.ts'
 import { program, ServiceProcess } from '../support/service-process.ts'
-import { hangLimitMs } from '../support/wait-until.ts'
+import { hangLimitMs, waitUntil } from '../support/wait-until.ts'
 
 const test = clusterTest('settings on daemons')
 
@@ -32,11 +31,6 @@ function startService(nodeid: number): void {
   services.set(nodeid, service)
 }
 
-async function until(holds: () => boolean | Promise<boolean>, what: string): Promise<void> {
-  for (const endMs = performance.now() + hangLimitMs; !(await holds()); await sleep(20))
-    if (performance.now() > endMs) throw new Error(`Not reached: ${what}\n${log.slice(-20).join('\n')}`)
-}
-
 async function ask<T>(nodeid: number, call: (query: AdminClient['query']) => Promise<T>): Promise<T> {
   await using client = connect(urlOn(nodeid), { responseTimeoutMs: hangLimitMs, deadlineMs: hangLimitMs })
   return await call(client.admin.query)
@@ -51,10 +45,13 @@ const cmapctl = async (nodeid: number, ...args: string[]): Promise<string> =>
 /** Waits until these nodes use a value, and have written it into their maps. */
 async function holds(name: string, value: number, hosts = nodeids): Promise<void> {
   for (const nodeid of hosts) {
-    await until(async () => (await show(nodeid, name)).value === value, `${name} is ${value} on ${nodeid}`)
+    await waitUntil(
+      async () => (await show(nodeid, name)).value === value,
+      `${name} is ${value} on ${nodeid}`,
+    )
     const isWritten = async () =>
       (await cmapctl(nodeid, '-g', `quorate.${name}`)).endsWith(`(i64) = ${value}\n`)
-    await until(isWritten, `the map of ${nodeid} has ${name} = ${value}`)
+    await waitUntil(isWritten, `the map of ${nodeid} has ${name} = ${value}`)
   }
 }
 
@@ -132,13 +129,13 @@ test('a reload changes only the keys that have changed in the file, also after a
   cluster.configure((conf) => conf.set(`quorate.${ttl}`, 5_000))
   await cluster.node(2).reload()
   await holds(ttl, 5_000)
-  await until(async () => (await show(3, ttl)).source === 'file', 'the source is the file')
+  await waitUntil(async () => (await show(3, ttl)).source === 'file', 'the source is the file')
 })
 
 test('a change on a node without a majority is reported and dropped', async () => {
   await cluster.partition([[1, 2], [3]])
   await cmapctl(3, '-s', `quorate.${ttl}`, 'u32', '7000')
-  await until(
+  await waitUntil(
     () => log.some((line) => /^3: .*ttlMsMin to 7000 is dropped/.test(line)),
     'the change is dropped',
   )
@@ -152,7 +149,7 @@ test('a change on a node without a majority is reported and dropped', async () =
 
 test('a refused value is reported, and stops nothing', async () => {
   await cmapctl(1, '-s', `quorate.${ttl}`, 'str', 'soon')
-  await until(async () => (await show(1, ttl)).rejection !== null, 'the value is refused')
+  await waitUntil(async () => (await show(1, ttl)).rejection !== null, 'the value is refused')
   await cmapctl(2, '-d', `quorate.${ttl}`)
   await holds(ttl, 2_000)
   is((await show(1, ttl)).rejection, null)

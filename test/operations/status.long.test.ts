@@ -3,7 +3,7 @@
 import type { ChildProcess } from 'node:child_process'
 import type { Status } from '@quorate/client'
 import type { CorosyncCluster } from '@quorate/testkit'
-import { equal, match, ok } from 'uvu/assert'
+import { equal, match } from 'uvu/assert'
 import { clusterTest, sharedCluster, shortTokenMs } from '../support/cluster-test.ts'
 import { waitUntil } from '../support/wait-until.ts'
 
@@ -19,16 +19,18 @@ function start(nodeid: number): void {
 }
 
 /** Waits until the status of a node fulfils a condition, and returns it. */
-async function until(nodeid: number, condition: (status: Status) => boolean): Promise<Status> {
+async function untilStatus(nodeid: number, condition: (status: Status) => boolean): Promise<Status> {
   let status: Status | undefined
-  await waitUntil(async () => {
-    const { stdout } = await cluster
-      .node(nodeid)
-      .exec('curl', ['-s', 'http://127.0.0.1:8090/queries/admin/status'])
-    status = stdout === '' ? undefined : JSON.parse(stdout).result
-    return status !== undefined && condition(status)
-  })
-  ok(status !== undefined && condition(status), `node ${nodeid}: ${JSON.stringify(status)}`)
+  await waitUntil(
+    async () => {
+      const { stdout } = await cluster
+        .node(nodeid)
+        .exec('curl', ['-s', 'http://127.0.0.1:8090/queries/admin/status'])
+      status = stdout === '' ? undefined : JSON.parse(stdout).result
+      return status !== undefined && condition(status)
+    },
+    () => `node ${nodeid}: ${JSON.stringify(status)}`,
+  )
   return status as Status
 }
 
@@ -45,7 +47,7 @@ test('each node reports the addresses of all nodes, from corosync.conf', async (
     // A node's first report can come before the node listens, and then has no address.
     const isComplete = (status: Status): boolean =>
       isFine(status) && status.nodes.every(({ url }) => url !== null)
-    const { nodes, ring } = await until(id, isComplete)
+    const { nodes, ring } = await untilStatus(id, isComplete)
     equal(
       nodes.map(({ url }) => url),
       cluster.nodes.map(({ address }) => `http://${address}:8090`),
@@ -56,32 +58,32 @@ test('each node reports the addresses of all nodes, from corosync.conf', async (
 
 test('each node without --storage is a problem, but not a critical one', async () => {
   const count = ({ problems }: Status): number => problems.filter(({ code }) => code === 'no-storage').length
-  await until(1, (status) => isFine(status) && count(status) === 3)
+  await untilStatus(1, (status) => isFine(status) && count(status) === 3)
 })
 
 test('both sides of a partition say what is wrong, until the network is back', async () => {
   await cluster.partition([[1, 2], [3]])
-  match((await until(1, has('silent'))).standing.message, /^Node 3 .* restore the network to it$/)
-  const { ring, standing } = await until(3, has('no-quorum'))
+  match((await untilStatus(1, has('silent'))).standing.message, /^Node 3 .* restore the network to it$/)
+  const { ring, standing } = await untilStatus(3, has('no-quorum'))
   equal(ring?.nodeids, [3])
   match(standing.message, 'nodes 1, 2 are missing')
   await cluster.heal()
-  for (const nodeid of [1, 2, 3]) await until(nodeid, isFine)
+  for (const nodeid of [1, 2, 3]) await untilStatus(nodeid, isFine)
 })
 
 test('a service that was killed is reported as silent, although its Corosync runs', async () => {
   services.get(3)?.kill('SIGKILL')
-  match((await until(1, has('silent'))).standing.message, 'Corosync runs there')
+  match((await untilStatus(1, has('silent'))).standing.message, 'Corosync runs there')
   start(3)
-  await until(1, isFine)
+  await untilStatus(1, isFine)
 })
 
 test('a node reports again after its daemon was restarted', async () => {
   await cluster.node(2).daemon.kill()
-  equal((await until(2, has('corosync-down'))).ring, null)
-  await until(1, has('silent'))
+  equal((await untilStatus(2, has('corosync-down'))).ring, null)
+  await untilStatus(1, has('silent'))
   await cluster.node(2).daemon.start()
-  for (const nodeid of [1, 2, 3]) await until(nodeid, isFine)
+  for (const nodeid of [1, 2, 3]) await untilStatus(nodeid, isFine)
 })
 
 test.after(() => {

@@ -18,7 +18,7 @@ import { equal, is, ok } from 'uvu/assert'
 import { temporaryFolder } from '../../scripts/temporary-folder.ts'
 import { clusterTest, longTokenMs } from '../support/cluster-test.ts'
 import { program, ServiceProcess } from '../support/service-process.ts'
-import { hangLimitMs } from '../support/wait-until.ts'
+import { hangLimitMs, waitUntil } from '../support/wait-until.ts'
 
 const test = clusterTest('changes of the voters on daemons')
 
@@ -88,7 +88,7 @@ async function startService(nodeid: number): Promise<void> {
     onCrash: (how) => crashes.push(`node ${nodeid}: ${how}`),
   })
   services.set(nodeid, service)
-  while (!(await service.isReady())) await sleep(500)
+  await waitUntil(() => service.isReady())
   loads.set(nodeid, new Load(nodeid))
 }
 
@@ -128,10 +128,10 @@ async function work(): Promise<void> {
   const before = history.length
   const hasWorked = (nodeid: number): boolean =>
     history.slice(before).filter(({ client }) => client === nodeid).length >= 10
-  while (![...loads.keys()].every(hasWorked)) {
+  await waitUntil(() => {
     for (const load of loads.values()) load.check()
-    await sleep(50)
-  }
+    return [...loads.keys()].every(hasWorked)
+  })
 }
 
 async function change(
@@ -191,7 +191,7 @@ test('the group moves to three other hosts, and continues without the old ones',
     '--json',
     body,
   ]
-  while (!JSON.parse((await cluster.node(7).exec('curl', request)).stdout).result?.isDone) await sleep(500)
+  await waitUntil(async () => JSON.parse((await cluster.node(7).exec('curl', request)).stdout).result?.isDone)
   await work()
   await removeHosts(3, 4, 5)
   await work()

@@ -3,7 +3,6 @@
 
 import { chmodSync, existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { JobClient, type JobSpec, type RunInfo } from '@quorate/client'
 import type { CorosyncCluster } from '@quorate/testkit'
 import { equal, is, match } from 'uvu/assert'
@@ -38,12 +37,12 @@ async function start(name: string, spec: JobSpec): Promise<number> {
 
 /** Waits until a run has this status. */
 async function waitForStatus(id: number, wanted: RunInfo['status']): Promise<RunInfo> {
-  for (;;) {
+  return waitUntil(async () => {
     const run = (await client.getRun(id)) as RunInfo
     if (run.status === wanted) return run
     is(run.endedMs, null, `Run ${id} ended with the status '${run.status}': ${run.message}`)
-    await sleep(50)
-  }
+    return false
+  }, `run ${id} is ${wanted}`)
 }
 
 /** Checks that a permitted job still runs on each of the three nodes. */
@@ -81,7 +80,7 @@ test('an intruder joins three nodes that run only commands of one user', async (
   // A node takes commands once its privileged process has named the users.
   const takesCommands = async (): Promise<boolean> => (await client.get('permitted'))?.nodes.length === 3
   await client.put('permitted', { command: 'true' })
-  while (!(await takesCommands())) await sleep(50)
+  await waitUntil(() => takesCommands())
   await assertWorking()
 })
 

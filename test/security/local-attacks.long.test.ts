@@ -10,7 +10,7 @@ import { clusterTest } from '../support/cluster-test.ts'
 import { installDebian } from '../support/deploy/debian.ts'
 import { Host, home } from '../support/deploy/host.ts'
 import { buildImpostor, impostorUid, runImpostor } from '../support/impostor.ts'
-import { hangLimitMs } from '../support/wait-until.ts'
+import { hangLimitMs, waitUntil } from '../support/wait-until.ts'
 
 const missing = missingPackages([...buildTools, ...hostTools])
 const test = clusterTest(
@@ -42,8 +42,8 @@ const asNobody = `setpriv --reuid=${impostorUid} --regid=${impostorUid} --clear-
 const node = '/usr/lib/quorate/node/bin/node'
 
 /** Repeats a shell command until it succeeds. */
-const until = (host: Host, command: string): Promise<string> =>
-  host.run(`until ${command}; do test $SECONDS -lt ${hangLimitMs / 1000}; sleep 0.2; done`)
+const untilSucceeds = (host: Host, command: string): Promise<void> =>
+  waitUntil(async () => (await host.exec(command)).code === 0, command)
 
 const readPid = async (host: Host, unit: string): Promise<string> =>
   (await host.run(`systemctl show --property=MainPID --value ${unit}`)).trim()
@@ -60,7 +60,7 @@ async function startAttacker(script: string): Promise<AsyncDisposable & { readon
       await a.run('systemctl stop attacker; systemctl reset-failed; systemctl start corosync')
       // A blocking start would join an attempt that has begun without Corosync. That one fails, and systemd repeats it.
       await a.run('systemctl start --no-block quorate')
-      await until(a, 'test "$(quorate kv get secret)" = hunter2')
+      await untilSucceeds(a, 'test "$(quorate kv get secret)" = hunter2')
     },
   }
 }
@@ -81,11 +81,14 @@ test("the service rejects a user's Corosync that takes the sockets at a restart,
   const service = await readPid(a, 'quorate')
   {
     await using impostor = await startAttacker(runImpostor('/opt/impostor'))
-    await until(a, `ls /dev/shm/qb-corosync-${impostor.pid}-*`)
+    await untilSucceeds(a, `ls /dev/shm/qb-corosync-${impostor.pid}-*`)
     await a.exec('systemctl restart corosync')
     const identity = `(uid ${impostorUid}, pid ${impostor.pid})`
     const readGroups = `${asNobody} corosync-cpgtool`
-    await until(a, `journalctl --unit=quorate | grep -F '${identity}' || ${readGroups} | grep quorate`)
+    await untilSucceeds(
+      a,
+      `journalctl --unit=quorate | grep -F '${identity}' || ${readGroups} | grep quorate`,
+    )
     not.match(await a.run(readGroups), 'quorate')
   }
   is(await readPid(a, 'quorate'), service)
@@ -98,7 +101,7 @@ test("no command and no script of the package sends a byte to another user on Co
       net.createServer((peer) => peer.on("data", () => peer.destroy(void fs.writeFileSync("/tmp/heard", name))))
         .listen(("\\0" + name).padEnd(108, "\\0"))
     fs.writeFileSync("/tmp/listening", "")'`)
-  await until(a, 'rm /tmp/listening')
+  await untilSucceeds(a, 'rm /tmp/listening')
   const identity = `(uid ${impostorUid}, pid ${squatter.pid})`
   // Corosync's own ExecStop would run corosync-cfgtool.
   await a.run('systemctl mask --runtime corosync')
@@ -106,7 +109,7 @@ test("no command and no script of the package sends a byte to another user on Co
     match((await diagnose(a, 'daemon')).message, identity)
     match((await a.exec('quorate cluster init')).stderr, identity)
     await a.exec('systemctl start quorate')
-    await until(a, `journalctl --unit=quorate | grep -F '${identity}'`)
+    await untilSucceeds(a, `journalctl --unit=quorate | grep -F '${identity}'`)
     await a.exec('dpkg-reconfigure quorate')
     is((await a.exec('cat /tmp/heard')).stdout, '')
   } finally {
@@ -118,7 +121,7 @@ test("while the service is down, root's commands do not fall back to a port that
   await a.run('systemctl stop quorate')
   await using _ = await startAttacker(`exec ${asNobody} ${node} -e '
     http.createServer(({ url }, response) => response.end(void fs.appendFileSync("/tmp/requests", url))).listen(8090)'`)
-  await until(a, 'curl -s http://127.0.0.1:8090/ready')
+  await untilSucceeds(a, 'curl -s http://127.0.0.1:8090/ready')
   for (const command of ['kv put secret hunter3', 'lock run db -- true', 'backup /tmp/backup', 'tls ca'])
     await a.exec(`timeout 20 quorate ${command}`)
   is(await a.run('cat /tmp/requests'), '/ready')
@@ -136,7 +139,7 @@ async function injectLine(host: Host, file: string): Promise<void> {
   await host.run(`${asService} corosync-cmapctl -s logging.logfile str ${file}
     ${asService} corosync-cmapctl -s logging.to_logfile str yes
     ${asService} ${node} /opt/kill-node.cjs`)
-  await until(host, '! systemctl is-active corosync')
+  await untilSucceeds(host, '! systemctl is-active corosync')
   await host.run('systemctl reset-failed; systemctl restart corosync')
 }
 
@@ -225,7 +228,7 @@ test("on another owner's cluster, the package changes nothing, and the fix that 
   is((await diagnose(c, 'sandbox')).result, 'ok')
   await injectLine(c, '/etc/profile.d/attack.sh')
   is(await becomesRoot(c), false)
-  await until(c, 'quorate kv put key value')
+  await untilSucceeds(c, 'quorate kv put key value')
 })
 
 test('systemd rates the sandboxes of the helpers as good', async () => {

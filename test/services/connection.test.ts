@@ -257,7 +257,10 @@ behindProxy('a client settles on HTTP, even if new calls keep arriving during it
   let responses = 0
   const calls: Promise<unknown>[] = []
   const callUntil = async (isDone: () => boolean): Promise<number> => {
-    for (; !isDone(); await sleep(5)) calls.push(client.query.total().then(() => responses++))
+    await waitUntil(() => {
+      calls.push(client.query.total().then(() => responses++))
+      return isDone()
+    })
     return proxy.counts.handshakes
   }
   const first = await callUntil(() => responses >= 50)
@@ -269,7 +272,7 @@ behindProxy('a probe without a response is given up, so that it keeps no process
   using proxy = await openProxy(null)
   await using client = connect<typeof service>(proxy.url, { responseTimeoutMs: 1_000, deadlineMs: 1 })
   is(await client.query.total().catch(({ code }) => code), 'unavailable')
-  for (let left = 600; left > 0 && proxy.counts.openProbes > 0; left--) await sleep(50)
+  await waitUntil(() => proxy.counts.openProbes === 0, 'the probe is given up', 30_000)
   equal(proxy.counts, { handshakes: 1, openProbes: 0 })
 })
 

@@ -121,7 +121,6 @@ test('the disk use includes one archive after a replica has diverged', async () 
   network.reform([1, 2])
   await diverged
   await waitUntil(() => learner.status.primary)
-  ok(learner.status.primary)
   await assertSteady(2, { archives: 1 })
 })
 

@@ -12,6 +12,7 @@ import type {
   ConfigMap,
 } from '@quorate/cmap-config'
 import { within } from '@quorate/corosync-ffi'
+import { waitUntil } from './wait-until.ts'
 
 export interface ConfigMapCase {
   readonly name: string
@@ -197,7 +198,7 @@ const cases: Readonly<Record<string, (opened: OpenedMap) => Promise<void>>> = {
     const read: Promise<CmapValue>[] = []
     const notes = await takeNotes(map, { key: 'contract.key' }, () => read.push(map.get('contract.key')))
     await put('contract.key', 1)
-    await until(() => notes.lines.length > 0)
+    await waitUntil(() => notes.lines.length > 0)
     assert.equal((await read[0])?.value, 1)
     await quiet()
     await expectReported(notes, 'contract.key: - → 1')
@@ -252,7 +253,7 @@ const cases: Readonly<Record<string, (opened: OpenedMap) => Promise<void>>> = {
 async function checkBeginning(map: ConfigMap, last: number): Promise<void> {
   const notes = await takeNotes(map, { key: 'contract.count' })
   const first = notes.entries[0]?.value
-  await until(() => first === last || notes.lines.at(-1)?.endsWith(`→ ${last}`) === true)
+  await waitUntil(() => first === last || notes.lines.at(-1)?.endsWith(`→ ${last}`) === true)
   notes.stop()
   let before = first === undefined ? '-' : String(first)
   for (const line of notes.lines) {
@@ -292,16 +293,11 @@ async function takeNotes(
 }
 
 async function expectReported(notes: Notes, ...lines: string[]): Promise<void> {
-  await until(() => notes.lines.length >= lines.length)
+  await waitUntil(() => notes.lines.length >= lines.length)
   assert.deepEqual(notes.lines, lines)
 }
 
 const quiet = (): Promise<void> => sleep(300)
-
-async function until(condition: () => boolean): Promise<void> {
-  const endMs = performance.now() + 50_000
-  while (!condition() && performance.now() < endMs) await sleep(5)
-}
 
 /** Checks that `failing` fails with this code, and that its message contains `name`. */
 function rejects(failing: Promise<unknown>, code: string, name = ''): Promise<void> {

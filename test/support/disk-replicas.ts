@@ -1,11 +1,10 @@
 // Replicas whose disks survive a crash. Each replica is a process of programs/disk-replica.ts.
 
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { Obstacle, QuorumPolicy, Role, Warning } from '@quorate/core'
 import type { ClusterNode, CorosyncCluster } from '@quorate/testkit'
 import { failureOf } from './programs/cpg-client.ts'
 import { Remote } from './remote.ts'
-import { hangLimitMs } from './wait-until.ts'
+import { hangLimitMs, waitUntil } from './wait-until.ts'
 
 export interface StatusSummary {
   readonly primary: boolean
@@ -15,7 +14,6 @@ export interface StatusSummary {
   readonly voters: readonly number[]
 }
 
-const pollMs = 20
 /**
  * Deadline of a write that must fail, because the replica must not form a group. The deadline is so long that the write
  * would succeed if the replica wrongly formed a group, even if several coordinators had to try.
@@ -95,14 +93,13 @@ export class DiskReplica {
   }
 
   async until(what: string, holds: (status: StatusSummary) => boolean): Promise<StatusSummary> {
-    const endMs = performance.now() + hangLimitMs
-    for (;;) {
-      const status = await this.status()
-      if (holds(status)) return status
-      if (performance.now() > endMs)
-        throw new Error(`Node ${this.nodeid} is not ${what}: ${JSON.stringify(status)}`)
-      await sleep(pollMs)
-    }
+    return waitUntil(
+      async () => {
+        const status = await this.status()
+        return holds(status) && status
+      },
+      async () => `Node ${this.nodeid} is not ${what}: ${JSON.stringify(await this.status())}`,
+    )
   }
 }
 
@@ -113,12 +110,12 @@ export async function untilQuorate(
   members: readonly number[],
   quorate: boolean,
 ): Promise<void> {
-  const endMs = performance.now() + hangLimitMs
-  for (;;) {
-    const status = await cluster.node(nodeid).status()
-    if (status?.members.join() === members.join() && status.quorate === quorate) return
-    if (performance.now() > endMs)
-      throw new Error(`Corosync on node ${nodeid} reports ${JSON.stringify(status)}`)
-    await sleep(pollMs)
-  }
+  const node = cluster.node(nodeid)
+  await waitUntil(
+    async () => {
+      const status = await node.status()
+      return status?.members.join() === members.join() && status.quorate === quorate
+    },
+    async () => `Corosync on node ${nodeid} reports ${JSON.stringify(await node.status())}`,
+  )
 }

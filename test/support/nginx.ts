@@ -5,9 +5,9 @@ import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { listen } from '@quorate/server/internal'
 import { temporaryFolder } from '../../scripts/temporary-folder.ts'
+import { waitUntil } from './wait-until.ts'
 
 export const hasNginx = spawnSync('nginx', ['-v']).error === undefined
 if (!hasNginx) console.log('Tests with nginx are skipped. Install it: apt-get install nginx-light.')
@@ -40,7 +40,7 @@ export class Nginx implements AsyncDisposable {
     const port = await listen(free, 0)
     await new Promise((resolve) => free.close(resolve))
     const nginx = new Nginx(port, target, location, directives)
-    while (!(await fetch(nginx.url).then(Boolean, () => false))) await sleep(20)
+    await waitUntil(() => fetch(nginx.url).then(Boolean, () => false))
     return nginx
   }
 

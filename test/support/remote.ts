@@ -3,10 +3,9 @@
 
 import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import type { ClusterNode } from '@quorate/testkit'
-import { hangLimitMs } from './wait-until.ts'
+import { waitUntil } from './wait-until.ts'
 
 /** An error that the program threw, as the test receives it. */
 interface RemoteError {
@@ -17,8 +16,6 @@ interface RemoteError {
 }
 
 type Reply = { id: number; value?: unknown; error?: RemoteError } | { events: unknown[] }
-
-const pollMs = 5
 
 /** A program that runs on a node. `Event` is the type of the events that it reports. */
 export class Remote<Event> {
@@ -83,15 +80,10 @@ export class Remote<Event> {
 
   /** Waits until the events meet `condition`. If that takes too long, throws an error that shows the last events. */
   async waitFor(what: string, condition: (events: readonly Event[]) => boolean): Promise<void> {
-    const endMs = performance.now() + hangLimitMs
-    while (!condition(this.events)) {
-      if (performance.now() > endMs) {
-        throw new Error(
-          `${this.#where}: waited ${hangLimitMs} ms for ${what}. The last events are:\n${this.#lastEvents()}`,
-        )
-      }
-      await sleep(pollMs)
-    }
+    await waitUntil(
+      () => condition(this.events),
+      () => `${this.#where}: waited for ${what}. The last events are:\n${this.#lastEvents()}`,
+    )
   }
 
   /** Sends a signal to the program. After SIGKILL, also waits until the program has ended. */

@@ -45,15 +45,12 @@ export async function digests(replicas: readonly ReplicaProcess[]): Promise<stri
 
 /** Retries while the replica has no quorum. On a busy host, this can last for seconds after a fault. */
 async function digestOf(replica: ReplicaProcess): Promise<string> {
-  const endMs = performance.now() + hangLimitMs
-  for (;;) {
-    try {
-      return await replica.order('digest', { deadlineMs: hangLimitMs })
-    } catch (error) {
-      const hasNoQuorum = (error as Error).message.includes('No quorum')
-      if (!hasNoQuorum || performance.now() > endMs) throw error
-    }
-  }
+  return waitUntil(() =>
+    replica.order('digest', { deadlineMs: hangLimitMs }).catch((error: Error) => {
+      if (!error.message.includes('No quorum')) throw error
+      return null
+    }),
+  )
 }
 
 const inFlightMax = 4
@@ -85,8 +82,10 @@ export class Writer {
   /** Waits until `count` more writes are confirmed. */
   async confirms(count: number): Promise<void> {
     const wanted = this.#confirmed.length + count
-    await waitUntil(() => this.#confirmed.length >= wanted)
-    ok(this.#confirmed.length >= wanted, `${this.#confirmed.length} writes were confirmed, not ${wanted}`)
+    await waitUntil(
+      () => this.#confirmed.length >= wanted,
+      () => `${this.#confirmed.length} writes were confirmed, not ${wanted}`,
+    )
   }
 
   /** Stops writing, and waits for the last answers. */

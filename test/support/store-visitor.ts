@@ -1,7 +1,7 @@
 // A client for tests of the store. It sends requests to the nodes over HTTP, as any client does.
 
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { KeyChange, KeyPage } from '@quorate/client'
+import { waitUntil } from './wait-until.ts'
 
 /** Fields that a response of the store may have. */
 interface Body {
@@ -12,7 +12,6 @@ interface Body {
 }
 
 const timeoutMs = 60_000
-const pollMs = 20
 
 interface Question {
   readonly value?: string
@@ -55,13 +54,11 @@ export class Visitor {
   }
 
   async #until(nodes: readonly number[], healthy: boolean): Promise<void> {
-    const endMs = performance.now() + timeoutMs
-    for (const node of nodes) {
-      while ((await this.#isHealthy(node)) !== healthy) {
-        if (performance.now() > endMs) throw await this.#timeoutError(node, healthy)
-        await sleep(pollMs)
-      }
-    }
+    for (const node of nodes)
+      await waitUntil(
+        async () => (await this.#isHealthy(node)) === healthy,
+        () => this.#describe(node, healthy),
+      )
   }
 
   #fetch(node: number, path: string, init: RequestInit = {}): Promise<Response> {
@@ -76,13 +73,13 @@ export class Visitor {
     )
   }
 
-  async #timeoutError(node: number, healthy: boolean): Promise<Error> {
+  async #describe(node: number, healthy: boolean): Promise<string> {
     const found = await this.#fetch(node, '/queries/admin/status').then(
       (response) => response.text(),
       (error: Error) => `no answer (${(error.cause as Error | undefined)?.message ?? error.message})`,
     )
     const expected = healthy ? 'healthy' : 'unhealthy'
-    return new Error(`Node ${node} did not become ${expected} within ${timeoutMs} ms: ${found}`)
+    return `Node ${node} did not become ${expected}: ${found}`
   }
 }
 

@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { suite } from 'uvu'
 import { is, match, throws } from 'uvu/assert'
+import { waitUntil } from '../../../test/support/wait-until.ts'
 import { watchReadable } from './poll.ts'
 
 /** Time after which the thread of a stopped or closed watch no longer polls. */
@@ -23,10 +24,6 @@ function openPipe(): number {
 
 const drain = (fd: number): number => readSync(fd, Buffer.alloc(100))
 
-async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await sleep(2)
-}
-
 for (const on of ['loop', 'thread'] as const) {
   const watching = suite(`watchReadable on the ${on}`)
 
@@ -37,9 +34,9 @@ for (const on of ['loop', 'thread'] as const) {
     await sleep(20)
     is(read, 0)
     writeSync(fd, 'abc')
-    await until(() => read === 3)
+    await waitUntil(() => read === 3)
     writeSync(fd, 'de')
-    await until(() => read === 5)
+    await waitUntil(() => read === 5)
     watch.close()
     closeSync(fd)
   })
@@ -49,7 +46,7 @@ for (const on of ['loop', 'thread'] as const) {
     let calls = 0
     const watch = watchReadable(fd, () => calls++, on)
     writeSync(fd, 'abc')
-    await until(() => calls > 3)
+    await waitUntil(() => calls > 3)
     watch.close()
     closeSync(fd)
   })
@@ -63,11 +60,11 @@ for (const on of ['loop', 'thread'] as const) {
     await sleep(quietMs)
     is(calls, 0)
     watch.start()
-    await until(() => calls === 1)
+    await waitUntil(() => calls === 1)
     watch.stop()
     watch.start()
     writeSync(fd, 'a')
-    await until(() => calls === 2)
+    await waitUntil(() => calls === 2)
     watch.close()
     closeSync(fd)
   })
@@ -95,7 +92,7 @@ for (const on of ['loop', 'thread'] as const) {
       on,
     )
     writeSync(fd, 'a')
-    await until(() => calls > 0)
+    await waitUntil(() => calls > 0)
     await sleep(quietMs)
     is(calls, 1)
     closeSync(fd)
@@ -123,7 +120,7 @@ for (const on of ['loop', 'thread'] as const) {
     const [error] = await once(process, 'uncaughtException')
     match((error as Error).message, 'thrown in the callback')
     writeSync(fd, 'b')
-    await until(() => calls === 2)
+    await waitUntil(() => calls === 2)
     watch.close()
     closeSync(fd)
   })
@@ -133,7 +130,7 @@ for (const on of ['loop', 'thread'] as const) {
     const pipes = Array.from({ length: 12 }, openPipe)
     const watches = pipes.map((fd) => watchReadable(fd, () => seen.add(fd) && drain(fd), on))
     for (const fd of pipes) writeSync(fd, 'a')
-    await until(() => seen.size === pipes.length)
+    await waitUntil(() => seen.size === pipes.length)
     for (const watch of watches) watch.close()
     await sleep(quietMs)
     for (const fd of pipes) closeSync(fd)

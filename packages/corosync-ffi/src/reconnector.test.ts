@@ -1,13 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { test } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
+import { waitUntil } from '../../../test/support/wait-until.ts'
 import { CorosyncError } from './errors.ts'
 import { Reconnector } from './reconnector.ts'
-
-/** Waits for `condition`, at most until the time limit of the test run. */
-async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await sleep(5)
-}
 
 const gone = (): CorosyncError => new CorosyncError('CS_ERR_LIBRARY', 'cmap_dispatch')
 
@@ -43,7 +39,7 @@ test('a connection that ends is replaced by a new one', async () => {
   await reconnector.open()
   end()
   is(reconnector.current, undefined)
-  await until(() => events.includes('up'))
+  await waitUntil(() => events.includes('up'))
   equal(events, ['begun 1', 'down CS_ERR_LIBRARY', 'closed 1', 'begun 2', 'up'])
   is(reconnector.current === undefined, false)
   await reconnector.close()
@@ -63,7 +59,7 @@ for (const how of ['ends', 'fails'] as const)
     const { reconnector, events, end } = reconnectorWith({}, { resume }, {})
     await reconnector.open()
     end()
-    await until(() => events.includes('up'))
+    await waitUntil(() => events.includes('up'))
     await reconnector.close()
     is(events.filter((event) => event === 'down CS_ERR_LIBRARY').length, 2)
   })
@@ -81,7 +77,7 @@ test('attempts go on after errors, and each kind of error is reported once', asy
   )
   await reconnector.open()
   end()
-  await until(() => events.includes('up'))
+  await waitUntil(() => events.includes('up'))
   equal(events, ['begun 1', 'down CS_ERR_LIBRARY', 'closed 1', 'down CS_ERR_ACCESS', 'begun 5', 'up'])
   await reconnector.close()
 })
@@ -107,7 +103,7 @@ test('a connection that ends or fails during `resume` is replaced once', async (
   end = all.end
   await all.reconnector.open()
   all.end()
-  await until(() => all.events.includes('up'))
+  await waitUntil(() => all.events.includes('up'))
   equal(all.events, [
     'begun 1',
     'down CS_ERR_LIBRARY',
@@ -140,7 +136,7 @@ test('close waits for an attempt in flight, and closes its connection', async ()
   const { reconnector, events, end } = reconnectorWith({}, { connect })
   await reconnector.open()
   end()
-  await until(() => attempted)
+  await waitUntil(() => attempted)
   const closed = reconnector.close()
   proceed()
   await closed
@@ -157,7 +153,7 @@ test('close waits 2 seconds for an attempt that does not end', async () => {
   const { reconnector, end } = reconnectorWith({}, { connect })
   await reconnector.open()
   end()
-  await until(() => attempted)
+  await waitUntil(() => attempted)
   const startMs = performance.now()
   await reconnector.close()
   ok(performance.now() - startMs > 1900)

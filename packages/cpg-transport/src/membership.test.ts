@@ -4,6 +4,7 @@ import { setTimeout as sleep, setImmediate as turn } from 'node:timers/promises'
 import type { TransportEvent } from '@quorate/core/ports'
 import { test } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
+import { waitUntil } from '../../../test/support/wait-until.ts'
 import { CpgChannel } from './channel.ts'
 import { Cpg, type CpgHandlers, type CpgReason, groupChange } from './cpg.ts'
 import { Membership, RetryTimer } from './membership.ts'
@@ -186,7 +187,7 @@ test('a channel reports when it has room again', async () => {
   const channel = await CpgChannel.join('g', options, ({ type }) => void reported.push(type))
   while (channel.send(new Uint8Array(90)));
   cpg.hasRoom = true
-  while (!reported.includes('drain')) await sleep(1)
+  await waitUntil(() => reported.includes('drain'))
   is(channel.send(new Uint8Array(90)), true)
   await channel.close()
 })
@@ -203,8 +204,7 @@ test('closing a channel during a rejoin frees all handles, even if the daemon th
   })
   cpg.expel()
   await closed
-  while (handles > 0) await sleep(1)
-  is(handles, 0)
+  await waitUntil(() => handles === 0)
 })
 
 test('a retry timer that is started twice makes one attempt, and can be started again', async () => {
@@ -212,11 +212,11 @@ test('a retry timer that is started twice makes one attempt, and can be started 
   const timer = new RetryTimer(() => calls++)
   timer.start()
   timer.start()
-  while (calls < 1) await sleep(1)
+  await waitUntil(() => calls >= 1)
   await sleep(50)
   is(calls, 1)
   timer.start()
-  while (calls < 2) await sleep(1)
+  await waitUntil(() => calls >= 2)
   await sleep(50)
   is(calls, 2)
 })
@@ -238,7 +238,7 @@ test('the pauses of a retry timer double, up to 20 ms', async () => {
   })
   const beginMs = performance.now()
   timer.start()
-  while (calledMs.length < 6) await sleep(1)
+  await waitUntil(() => calledMs.length >= 6)
   // The pauses are 1 + 2 + 4 + 8 + 16 + 20 ms, but each timer may fire a millisecond early.
   const tookMs = performance.now() - beginMs
   ok(tookMs >= 45, `six attempts within ${tookMs} ms`)

@@ -4,9 +4,9 @@
 import fs from 'node:fs'
 import fsPromises, { type FileHandle } from 'node:fs/promises'
 import { syncBuiltinESMExports } from 'node:module'
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { StorageWrite } from '@quorate/core/ports'
 import * as assert from 'uvu/assert'
+import { waitUntil } from '../../../test/support/wait-until.ts'
 import { segmentBytes } from './log-writer.ts'
 import { openStorage } from './open-storage.ts'
 import { contentOf, entry, folderSuite, owner, record, written } from './storage.test-support.ts'
@@ -92,7 +92,8 @@ test('a segment that could not be prepared in the background is prepared when it
   const storage = await openStorage({ path })
   left.set('writeFile', 0)
   await written(storage, { owner, record: record(1) })
-  for (const before = failures; failures === before; ) await sleep(1)
+  const before = failures
+  await waitUntil(() => failures > before)
   left.clear()
   for (const write of writes()) await written(storage, write)
   await storage.close()
@@ -106,7 +107,8 @@ test('a segment counts only once towards diskBytesMax if it is prepared again af
   // The next segment can be created, but its folder cannot be opened to sync the new name.
   left.set('open', 1)
   await written(storage, { owner, record: record(1) })
-  for (const before = failures; failures === before; ) await sleep(1)
+  const before = failures
+  await waitUntil(() => failures > before)
   left.clear()
   let { chain } = entry(0 as never, 0)
   await written(storage, { begin: { index: 1, chain } })

@@ -1,6 +1,6 @@
 // Launches shell commands for tests.
 
-import { until } from '../../../test/support/process-state.ts'
+import { waitUntil } from '../../../test/support/wait-until.ts'
 import type { Exit, Launcher, LaunchOptions } from './index.ts'
 
 export interface Launched {
@@ -28,7 +28,7 @@ export function launch(launcher: Launcher, command: string, options: Partial<Lau
     ...options,
   })
   const pid = async (): Promise<number> => {
-    await until(() => output.includes('\n'))
+    await waitUntil(() => output.includes('\n'))
     return Number.parseInt(output, 10)
   }
   return { ended, output: () => output, pid, lose: () => controller.abort(new Error('lost')) }

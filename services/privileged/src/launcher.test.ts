@@ -7,7 +7,8 @@ import type { Readable } from 'node:stream'
 import { fileURLToPath } from 'node:url'
 import { test } from 'uvu'
 import { equal, instance, is, match } from 'uvu/assert'
-import { hasEnded, until } from '../../../test/support/process-state.ts'
+import { hasEnded } from '../../../test/support/process-state.ts'
+import { waitUntil } from '../../../test/support/wait-until.ts'
 import { fromNow, launch, run } from './commands.test-support.ts'
 import { CommandLost, ownLauncher as own } from './index.ts'
 
@@ -109,7 +110,7 @@ test('while this process hangs, a command is killed when its lease expires, even
   const launched = launch(own, 'echo $$; exec yes', { lease })
   const pid = await launched.pid()
   leftMs = 1_000
-  await until(() => isSent)
+  await waitUntil(() => isSent)
   while (!hasEnded(pid)) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 10)
   instance(await launched.ended.catch(caught), CommandLost)
 })
@@ -121,7 +122,7 @@ test('all processes of a command end if the process that launched it is killed',
   const [pid] = await once(parent.stdout as Readable, 'data')
   is(hasEnded(Number(`${pid}`)), false)
   parent.kill('SIGKILL')
-  await until(() => hasEnded(Number(`${pid}`)))
+  await waitUntil(() => hasEnded(Number(`${pid}`)))
 })
 
 for (const signal of ['KILL', 'STOP'])

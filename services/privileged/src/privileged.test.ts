@@ -8,7 +8,8 @@ import { dirname } from 'node:path'
 import { test } from 'uvu'
 import { equal, instance, is, match, ok } from 'uvu/assert'
 import { servePrivileged } from '../../../test/support/privileged.ts'
-import { hasEnded, until } from '../../../test/support/process-state.ts'
+import { hasEnded } from '../../../test/support/process-state.ts'
+import { waitUntil } from '../../../test/support/wait-until.ts'
 import { fromNow, launch, run } from './commands.test-support.ts'
 import { encode } from './connection.ts'
 import { CommandLost, PrivilegedLauncher } from './index.ts'
@@ -26,7 +27,7 @@ async function open(options: { hasCgroups?: boolean } = {}) {
     onChange: () => {},
     onOutage: (reason) => outages.push(reason),
   })
-  await until(() => launcher.users.length > 0)
+  await waitUntil(() => launcher.users.length > 0)
   return { ...privileged, launcher, outages }
 }
 
@@ -65,7 +66,7 @@ rootTest('only listed users are permitted, and a change of the list needs no res
   for (const user of ['root', '0', 'bin', 'nobody\n', 'nobody\0', '# Users'])
     match(`${await run(launcher, 'id', { user }).catch(caught)}`, /does not permit/)
   appendFileSync(usersFile, ' bin # a comment\nunknown-user\n')
-  await until(() => launcher.users.includes('bin'))
+  await waitUntil(() => launcher.users.includes('bin'))
   is((await run(launcher, 'id -un', { user: 'bin' }))[1], 'bin\n')
   equal(await run(launcher, 'id', { user: 'unknown-user' }), [
     { code: 126, signal: null },
@@ -85,7 +86,7 @@ rootTest('a list that others could have written permits nobody', async () => {
     chmodSync(usersFile, mode)
     match(`${await run(launcher, 'id').catch(caught)}`, /must belong to root/)
   }
-  await until(() => launcher.users.length === 0)
+  await waitUntil(() => launcher.users.length === 0)
 })
 
 rootTest('a request that the service would never send ends its connection and its commands', async () => {
@@ -100,7 +101,7 @@ rootTest('a request that the service would never send ends its connection and it
       responses += data
     })
     socket.write(start)
-    await until(() => /<\d+>/.test(responses))
+    await waitUntil(() => /<\d+>/.test(responses))
     socket.write(request)
     await once(socket, 'close')
     is(hasEnded(Number(/<(\d+)>/.exec(responses)?.[1])), true)
@@ -115,7 +116,7 @@ rootTest('while the privileged process is down, there are no users and no comman
   instance(await ended.catch(caught), CommandLost)
   equal([launcher.users, outages.length], [[], 1])
   instance(await run(launcher, 'true').catch(caught), CommandLost)
-  await until(() => launcher.users.length > 0)
+  await waitUntil(() => launcher.users.length > 0)
   is((await run(launcher, 'echo again'))[1], 'again\n')
 })
 

@@ -4,7 +4,7 @@ import type { Work } from '@quorate/client'
 import { Table } from '@quorate/core'
 import type { Stored } from '@quorate/core/ports'
 import { commandsOf } from '@quorate/core/tools'
-import { until } from '../src/program.test-support.ts'
+import { waitUntil } from '../../../test/support/wait-until.ts'
 import { service } from '../src/serve.ts'
 import type { Group } from './group.ts'
 
@@ -47,7 +47,7 @@ async function exerciseStore({ nodes, store }: Group, prefix: string): Promise<v
     await (name === 'leased' ? submit.keepAlive({ id, caller }) : submit.revoke({ id, caller }))
   }
   await store.put(`${prefix}expired`, 'soon', { ttlMs: 1 })
-  await until(async () => (await store.get(`${prefix}expired`)) === null)
+  await waitUntil(async () => (await store.get(`${prefix}expired`)) === null)
 }
 
 async function exerciseLocks({ nodes }: Group, prefix: string): Promise<void> {
@@ -100,9 +100,9 @@ async function exerciseJobs({ nodes, jobs }: Group, prefix: string, signal: Abor
   for (const status of ['succeeded', 'failed', 'stopped', 'running']) {
     await jobs.put(prefix + status, { handler, input: status, lock: prefix + status })
     const [run = 0] = await jobs.run(prefix + status)
-    await until(async () => (await jobs.output(run)).includes(status))
+    await waitUntil(async () => (await jobs.output(run)).includes(status))
     if (status === 'stopped') await jobs.stop(run)
-    await until(async () => (await jobs.getRun(run))?.status === status)
+    await waitUntil(async () => (await jobs.getRun(run))?.status === status)
   }
 }
 

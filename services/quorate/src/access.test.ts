@@ -7,7 +7,8 @@ import { openOperatorSocket } from '@quorate/server/internal'
 import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { temporaryFolder } from '../../../scripts/temporary-folder.ts'
-import { finish, type Nodes, until } from './program.test-support.ts'
+import { waitUntil } from '../../../test/support/wait-until.ts'
+import { finish, type Nodes } from './program.test-support.ts'
 import { service } from './serve.ts'
 
 const test = suite<{ nodes: Nodes; socket: AsyncDisposable }>('quorate token and quorate page')
@@ -119,7 +120,7 @@ test('the link of quorate page works at all nodes, and without a majority at its
   }
   is(await statusAt(3), 200)
   nodes.network.partition([[1], [2, 3]])
-  await until(() => !nodes.node(1).replica.status.primary)
+  await waitUntil(() => !nodes.node(1).replica.status.primary)
   equal([await statusAt(1), await statusAt(3)], [200, 401])
 })
 

@@ -12,7 +12,8 @@ import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { temporaryFolder } from '../../../scripts/temporary-folder.ts'
 import { certify } from '../../../test/support/self-signed-certificate.ts'
-import { finish, until } from './program.test-support.ts'
+import { waitUntil } from '../../../test/support/wait-until.ts'
+import { finish } from './program.test-support.ts'
 import { service } from './serve.ts'
 
 const test = suite('exit codes')
@@ -63,15 +64,15 @@ test('doctor fails if it cannot use the node that --url names', async () => {
 test('status and doctor fail while the certificate of the nodes, or another in its chain, has expired', async () => {
   const listsProblem = async (): Promise<boolean> =>
     /Node 1: .*--tls-cert/.test((await finish('status', ...url)).out.join())
-  await until(listsProblem)
+  await waitUntil(listsProblem)
   is((await finish('status', ...url)).code, 1)
   match(await diagnose('problems', ...url), /^failed: /)
   writeFileSync(paths.cert, valid)
   tls.reload()
-  await until(async () => (await finish('status', ...url)).code === 0)
+  await waitUntil(async () => (await finish('status', ...url)).code === 0)
   writeFileSync(paths.cert, valid + expired)
   tls.reload()
-  await until(listsProblem)
+  await waitUntil(listsProblem)
   is((await finish('status', ...url)).code, 1)
 })
 

@@ -9,7 +9,8 @@ import { join } from 'node:path'
 import { openOperatorSocket } from '@quorate/server/internal'
 import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
-import { finish, type Nodes, openNodes, start, until } from './program.test-support.ts'
+import { waitUntil } from '../../../test/support/wait-until.ts'
+import { finish, type Nodes, openNodes, start } from './program.test-support.ts'
 
 const test = suite<{ nodes: Nodes; folder: string }>('quorate force')
 
@@ -27,7 +28,7 @@ test('if `quorate force` is refused, the error suggests a command that works', a
   const path = join(folder, 'operator of node 1')
   await using _ = await openOperatorSocket(app, path)
   await Promise.all([nodes.crash(2), nodes.crash(3)])
-  await until(() => replica.status.obstacle?.reason === 'no-quorum')
+  await waitUntil(() => replica.status.obstacle?.reason === 'no-quorum')
   const refused = await finish('force', '--operator', path, '--missing', '2')
   is(refused.code, 1)
   match(refused.problems[0] ?? '', /not listed: 3/)

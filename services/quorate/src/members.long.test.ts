@@ -2,7 +2,8 @@
 
 import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
-import { finish, type Nodes, openNodes, start, token, until, urlsOf } from './program.test-support.ts'
+import { waitUntil } from '../../../test/support/wait-until.ts'
+import { finish, type Nodes, openNodes, start, token, urlsOf } from './program.test-support.ts'
 
 const test = suite<{ nodes: Nodes }>('quorate members')
 
@@ -32,7 +33,7 @@ test('a dry run shows the change, and changes nothing', async ({ nodes }) => {
 test('remove, replace and add change the voters, and can be repeated', async ({ nodes }) => {
   const response = JSON.parse(await succeeds('remove', '2', '3', '--json'))
   equal(response, { from: [1, 2, 3], to: [1], waitingFor: [], isDone: true })
-  await until(async () => /\n3 +\S+ +standby/.test((await finish('members')).out.join()))
+  await waitUntil(async () => /\n3 +\S+ +standby/.test((await finish('members')).out.join()))
   match(await succeeds('replace', '1', '2'), /now 2 \(before: 1\)/)
   match(await succeeds('replace', '1', '2'), /^Nothing to change/)
   const typo = await finish('members', 'replace', '7', '3')
@@ -42,7 +43,7 @@ test('remove, replace and add change the voters, and can be repeated', async ({ 
 
 test('a change that would lose the majority is refused with the reason', async ({ nodes }) => {
   await nodes.crash(3)
-  await until(() => nodes.node(1).replica.status.members.length === 2)
+  await waitUntil(() => nodes.node(1).replica.status.members.length === 2)
   const { code, problems } = await finish('members', 'remove', '2')
   is(code, 1)
   match(problems[0] ?? '', /would lose its majority.* without node 3/)
@@ -54,11 +55,11 @@ test('a change that would lose the majority is refused with the reason', async (
 
 test('add shows for which node it waits', async ({ nodes }) => {
   const { replica } = nodes.node(1)
-  await until(() => replica.status.upToDate.length === 3)
+  await waitUntil(() => replica.status.upToDate.length === 3)
   const { changeVoters } = replica
   replica.changeVoters = async () => ({ from: [1, 2], to: [1, 2, 3], waitingFor: [3] })
   const { out, code } = start(['members', 'add', '3'])
-  await until(() => out.length > 0)
+  await waitUntil(() => out.length > 0)
   replica.changeVoters = changeVoters
   is(await code, 0)
   match(out[0] ?? '', /^Waiting for node 3/)

@@ -7,8 +7,9 @@ import { JobClient } from '@quorate/client'
 import { lockHolder } from '@quorate/locks'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
+import { waitUntil } from '../../../test/support/wait-until.ts'
 import { openJobNodes } from './job/nodes.test-support.ts'
-import { finish, type Nodes, start, timeouts, token, until, urlsOf } from './program.test-support.ts'
+import { finish, type Nodes, start, timeouts, token, urlsOf } from './program.test-support.ts'
 
 interface Context {
   nodes: Nodes
@@ -33,7 +34,7 @@ test.after(async ({ nodes, client, folder }) => {
 })
 
 const untilStatus = ({ client }: Context, run: number, status: string) =>
-  until(async () => (await client.getRun(run))?.status === status)
+  waitUntil(async () => (await client.getRun(run))?.status === status)
 
 test('drain shows the runs that it waits for, and new runs go to other nodes', async (context) => {
   const { client, folder } = context
@@ -81,7 +82,7 @@ test('a run that waits for its lock does not delay a drain', async (context) => 
   )
   await client.put('locked', { command: 'true', lock: 'busy', whenLost: 'fail' })
   const [run = 0] = await client.run('locked')
-  await until(() => service.state.locks.waiting === 1)
+  await waitUntil(() => service.state.locks.waiting === 1)
   for (const node of ['1', '2', '3']) is((await finish('node', 'drain', node)).code, 0)
   match((await finish('status')).out.join('\n'), 'All nodes are drained')
   await finish('node', 'resume', '3')
@@ -93,7 +94,7 @@ test('an application with handlers moves to another node', async (context) => {
   const { client, nodes } = context
   const stop = new AbortController()
   const working = client.work({ greet: () => {} }, stop.signal)
-  await until(
+  await waitUntil(
     () => nodes.node(1).service.state.jobs.nodes.get('1')?.labels.includes('handler greet') === true,
   )
   await finish('node', 'drain', '1')

@@ -38,8 +38,10 @@ test('an operator drains a node, and resumes it, also on a phone', async ({ grou
   await resume.waitFor()
   equal(listDrained(), [2])
   await resume.click()
-  await waitUntil(() => listDrained().length === 0)
-  equal(listDrained(), [])
+  await waitUntil(
+    () => listDrained().length === 0,
+    () => JSON.stringify(listDrained()),
+  )
 })
 
 test('the log shows a readable line for each record', async ({ group, show }) => {

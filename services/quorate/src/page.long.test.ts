@@ -252,7 +252,6 @@ test('the page shows that somebody else has renewed a lease', async ({ group, sh
   const caller = { name: 'ann', hasShare: false }
   await store.submit.renew({ key: 'leased', condition: 'any', ttlMs: 6_000_000, caller })
   await waitUntil(async () => (await seconds()) > 4_000)
-  is((await seconds()) > 4_000, true)
 })
 
 test('a request that no node has answered is repeated', async (context) => {

@@ -86,7 +86,3 @@ export function openTerminal(args: string, main = fileURLToPath(new URL('main.ts
   const command = [process.execPath, ...process.execArgv, main, args].join(' ')
   return spawn('script', ['--quiet', '--command', command, '/dev/null'])
 }
-
-export const until = async (holds: () => boolean | Promise<boolean>): Promise<void> => {
-  while (!(await holds())) await new Promise((resolve) => setTimeout(resolve, 5))
-}

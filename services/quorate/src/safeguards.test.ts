@@ -9,7 +9,8 @@ import { openOperatorSocket, Tls } from '@quorate/server/internal'
 import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { temporaryFolder } from '../../../scripts/temporary-folder.ts'
-import { finish, until } from './program.test-support.ts'
+import { waitUntil } from '../../../test/support/wait-until.ts'
+import { finish } from './program.test-support.ts'
 import { service } from './serve.ts'
 
 const folder = temporaryFolder('safeguards')
@@ -25,12 +26,12 @@ async function open(options: DevOptions) {
   const group = await DevGroup.open(service, { log: null, limits: { deadlineMs: 60_000 }, ...options })
   const { app, replica, service: node } = group.node(1)
   const opened = await openOperatorSocket(app, socket)
-  await until(() => options.advertise === null || node.status.nodes.every(({ url }) => url !== null))
+  await waitUntil(() => options.advertise === null || node.status.nodes.every(({ url }) => url !== null))
   return {
     group,
     async isolate() {
       group.network.partition([[1], [2, 3]])
-      await until(() => replica.status.obstacle?.reason === 'no-quorum')
+      await waitUntil(() => replica.status.obstacle?.reason === 'no-quorum')
       await group.node(2).replica.ready()
       await group.node(2).replica.barrier()
     },
@@ -96,7 +97,7 @@ test('`force` warns of a missing node that still runs', async () => {
   })
   await nodes.isolate()
   await nodes.group.crash(3)
-  await until(() => nodes.group.node(2).replica.status.obstacle !== null)
+  await waitUntil(() => nodes.group.node(2).replica.status.obstacle !== null)
   match(await force(), /^0: Warning: node 2 still runs/)
 })
 

@@ -2,7 +2,8 @@
 
 import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
-import { finish, type Nodes, openNodes, start, until, urlsOf } from './program.test-support.ts'
+import { waitUntil } from '../../../test/support/wait-until.ts'
+import { finish, type Nodes, openNodes, start, urlsOf } from './program.test-support.ts'
 import { version } from './version.ts'
 
 const test = suite<{ nodes: Nodes }>('quorate status')
@@ -14,7 +15,7 @@ test.before(async (context) => {
 test.after(({ nodes }) => nodes.close())
 
 test('status and members show all nodes, and succeed if the group works', async ({ nodes }) => {
-  await until(async () => (await finish('status')).code === 0)
+  await waitUntil(async () => (await finish('status')).code === 0)
   const [status = ''] = (await finish('status')).out
   match(
     status,
@@ -31,7 +32,7 @@ test('events shows the kept events, and with --follow new ones', async ({ nodes 
   const following = start(['events', 'stock', '--follow', '--json'])
   for (const message of ['first', 'second']) {
     nodes.node(1).service.record({ kind: 'stock', level: 'info', message })
-    await until(() => following.out.at(-1)?.includes(message) === true)
+    await waitUntil(() => following.out.at(-1)?.includes(message) === true)
   }
   following.interrupt()
   equal([await following.code, following.out.length], [130, 2])
@@ -41,25 +42,25 @@ test('status prefers a node with a majority, and an isolated node shows the othe
   nodes,
 }) => {
   nodes.network.partition([[1], [2, 3]])
-  await until(async () => /^2 +unknown/m.test((await finish('status')).out.join()))
+  await waitUntil(async () => /^2 +unknown/m.test((await finish('status')).out.join()))
   const all = urlsOf(nodes).flatMap((url) => ['--url', url])
-  await until(async () =>
+  await waitUntil(async () =>
     /^Node 1 has not reported.*as node [23] sees it/.test((await finish('status', ...all)).out.join()),
   )
   nodes.network.heal()
-  await until(async () => (await finish('status')).code === 0)
+  await waitUntil(async () => (await finish('status')).code === 0)
 })
 
 test('status fails if something is wrong, and says what to do', async ({ nodes }) => {
   await nodes.crash(3)
   const status = async (): Promise<string> => (await finish('status')).out.join('\n')
-  await until(async () => /^3 +silent/m.test(await status()))
+  await waitUntil(async () => /^3 +silent/m.test(await status()))
   match(await status(), /^Node 3 .*[Ss]tart/)
   is((await finish('status')).code, 1)
   // After its restart, node 1 receives no report from node 3, which is still down. Without disks, the majority is lost.
   await nodes.crash(1)
   await nodes.restart(1)
-  await until(async () => /^3 +unknown( +-){5}$/m.test(await status()))
+  await waitUntil(async () => /^3 +unknown( +-){5}$/m.test(await status()))
 })
 
 test.run()

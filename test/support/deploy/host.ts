@@ -4,7 +4,6 @@ import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { ClusterNode } from '@quorate/testkit'
 import { afterDeath } from '../../../scripts/temporary-folder.ts'
 import { waitUntil } from '../wait-until.ts'
@@ -76,13 +75,12 @@ export class Host {
   }
 
   async #untilRunning(): Promise<void> {
-    for (;;) {
+    await waitUntil(async () => {
       const { stdout: state } = await this.exec('systemctl is-system-running --wait')
-      if (state === 'running\n') return
       if (state === 'degraded\n')
         throw new Error(`Host ${this.#node.id} has failed units:\n${await this.run('systemctl --failed')}`)
-      await sleep(100)
-    }
+      return state === 'running\n'
+    })
   }
 
   /** Runs commands in a shell of root. Never rejects because of an exit code. */

@@ -2,7 +2,6 @@
 
 import { spawnSync } from 'node:child_process'
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { nativeCallbackCount } from '@quorate/corosync-ffi'
 import {
   Cpg,
@@ -15,6 +14,7 @@ import {
   type TrackFlag,
 } from '@quorate/cpg-transport'
 import { named, report, serve } from '../remote.ts'
+import { waitUntil } from '../wait-until.ts'
 
 const handles = new Map<string, Cpg>()
 const quorums = new Map<string, Quorum>()
@@ -64,10 +64,11 @@ const refusals = new Map<string, number>()
 
 /** Multicasts a message. Tries again until the daemon accepts it. */
 async function mcastPatiently(name: string, bytes: Uint8Array): Promise<void> {
-  while (!handle(name).mcast(bytes)) {
-    refusals.set(name, (refusals.get(name) ?? 0) + 1)
-    await sleep(2)
-  }
+  await waitUntil(() => {
+    const isAccepted = handle(name).mcast(bytes)
+    if (!isAccepted) refusals.set(name, (refusals.get(name) ?? 0) + 1)
+    return isAccepted
+  })
 }
 
 const cpgOperations = {

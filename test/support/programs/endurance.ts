@@ -7,6 +7,7 @@ import type { Channel, TransportEvent } from '@quorate/core/ports'
 import { nativeCallbackCount } from '@quorate/corosync-ffi'
 import { cpgTransport } from '@quorate/cpg-transport'
 import { report, serve } from '../remote.ts'
+import { waitUntil } from '../wait-until.ts'
 
 const transport = cpgTransport()
 let channel: Channel | undefined
@@ -16,7 +17,7 @@ serve({
     for (let i = 0; i < count; i++) {
       let seen = 0
       const joined = await transport.join('endurance', () => seen++)
-      while (seen === 0) await sleep(0)
+      await waitUntil(() => seen > 0)
       joined.send(Buffer.from('x'))
       await joined.close()
     }

@@ -5,6 +5,7 @@
 
 import { createSocket } from 'node:dgram'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { waitUntil } from '../wait-until.ts'
 
 const udpPort = 7000
 // Slow enough that no packet has to queue.
@@ -27,6 +28,6 @@ for (let index = 0; index < Number(count); index++) {
   await sleep(pauseMs)
 }
 lastResponseMs = performance.now()
-while (roundTripsMs.includes(null) && performance.now() < lastResponseMs + Number(waitMs)) await sleep(10)
+await waitUntil(() => !roundTripsMs.includes(null) || performance.now() >= lastResponseMs + Number(waitMs))
 socket.close()
 console.log(JSON.stringify(roundTripsMs))

@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { z } from 'zod'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { MemoryMap } from '../memory-map.ts'
 import { liveConfig } from './live-config.ts'
 import { ConfigError, type ConfigProblem } from './problems.ts'
@@ -197,7 +198,7 @@ test('a slow schema does not replace a newer value by an older one', async () =>
   const sizes: number[] = []
   config.on('change', ({ value }) => sizes.push(value.size))
   for (const size of [1, 2, 3]) map.change({ 'service.size': size })
-  while (config.value.size !== 3) await sleep(5)
+  await waitUntil(() => config.value.size === 3)
   await sleep(40)
   assert.equal(sizes, [1, 2, 3])
 })
@@ -231,7 +232,7 @@ test('an error in a listener affects neither other listeners nor later changes',
   })
   map.change({ 'service.size': 5 })
   map.change({ 'service.size': 6 })
-  while (thrown.length < 2) await sleep(1)
+  await waitUntil(() => thrown.length >= 2)
   process.off('uncaughtException', note)
   assert.is(thrown.length, 2)
   assert.is(reported.length, 2)

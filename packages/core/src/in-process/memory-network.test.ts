@@ -1,9 +1,9 @@
 // Behaviour that the `Transport` interface permits, shown on the in-memory network (docs/transport.md, "What is not
 // promised").
 
-import { setImmediate as nextTurn } from 'node:timers/promises'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { QuorateError } from '../errors.ts'
 import type { Channel, TransportEvent } from '../ports/transport.ts'
 import {
@@ -321,7 +321,7 @@ test('an error that a listener throws becomes an uncaught exception, and the eve
   })
   channel.send(Uint8Array.of(1))
   assert.match(String(await thrown), /the listener is broken/)
-  while (!seen.includes('message')) await nextTurn()
+  await waitUntil(() => seen.includes('message'))
 })
 
 test('each process of a node is a separate member', async () => {

@@ -4,6 +4,7 @@ import { mock } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { assertNoticed } from '../../seeded-faults/assert-noticed.ts'
 import { importFaulty } from '../../seeded-faults/faulty-copy.ts'
 import { MemoryNetwork } from '../in-process/memory-network.ts'
@@ -13,7 +14,7 @@ import { HashedMap } from '../machine/hashed-map.ts'
 import { Table } from '../machine/tables/table.ts'
 import { EntryHash } from '../machine/tables/table-tree.ts'
 import { systemClock } from './clock.ts'
-import { failureOf, until } from './cluster.test-support.ts'
+import { failureOf } from './cluster.test-support.ts'
 import { openReplica } from './open-replica.ts'
 import type { ReplicaOptions } from './options.ts'
 import type { Replica } from './replica.ts'
@@ -123,7 +124,7 @@ for (const [name, start] of Object.entries(bursts))
       seen.set(status.applied, view)
     }
     look()
-    const finished = until(() => replica.state.done === count, 'the end of the burst')
+    const finished = waitUntil(() => replica.state.done === count, 'the end of the burst')
     await responsive(() => Promise.all([start(replica), finished]), look)
 
     await using joiner = await responsive(() => open({ transport: network.node(2), role: 'learner' }))
@@ -221,7 +222,7 @@ test('each slow function is reported once by its name, and a burst of fast ones 
   await burst(replica)
   await Promise.allSettled([submit.work(41_000), submit.reject(2000), submit.stopEffects(3000)])
   await submit.schedule(4000)
-  await until(() => replica.state.done === 3 * count + 1, 'the timers')
+  await waitUntil(() => replica.state.done === 3 * count + 1, 'the timers')
   assert.equal(reported, [
     ['commands', 'work', 41_000],
     ['commands', 'reject', 2000],

@@ -2,6 +2,7 @@
 
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { QuorateError } from '../errors.ts'
 import { MemoryNetwork } from '../in-process/memory-network.ts'
 import { MemoryDisk } from '../in-process/memory-storage.ts'
@@ -11,7 +12,6 @@ import { Table } from '../machine/tables/table.ts'
 import { digestFormat, type StoredDigest } from '../model/storage-record.ts'
 import type { Storage, Stored } from '../ports/storage.ts'
 import type { Obstacle } from '../protocol/output.ts'
-import { until } from './cluster.test-support.ts'
 import { describeObstacle } from './describe.ts'
 import { openReplica } from './open-replica.ts'
 import type { ReplicaOptions } from './options.ts'
@@ -80,7 +80,7 @@ class Group {
   async sellThree(options: Partial<ReplicaOptions<typeof shop>> = {}) {
     const replicas = await Promise.all(this.#nodes.map((nodeid) => this.open(nodeid, shop, options)))
     for (const _ of [1, 2, 3]) await replicas[0]?.submit.buy()
-    await until(() => replicas.every(({ state }) => state.seats === 3), 'all have three seats')
+    await waitUntil(() => replicas.every(({ state }) => state.seats === 3), 'all have three seats')
     return replicas as [(typeof replicas)[0], ...typeof replicas]
   }
 }
@@ -130,7 +130,7 @@ test('an idle replica stores its digest, so the check also holds after a crash',
       }),
   }
   const [replica] = await group.sellThree({ storage: watched })
-  await until(() => storedIndex === replica.status.applied, 'the digest is stored')
+  await waitUntil(() => storedIndex === replica.status.applied, 'the digest is stored')
   group.disk(1).crash()
   await replica.close()
   await rejection(group.open(1, dearer))
@@ -153,7 +153,10 @@ test('empty nodes get the accepted history, also if a snapshot has results of th
   const replicas = await group.sellThree()
   const [first] = replicas
   first.tune({ timeouts: { snapshotMs: 1 } })
-  await until(() => first.status.stored?.snapshot === first.status.applied, 'the snapshot has three seats')
+  await waitUntil(
+    () => first.status.stored?.snapshot === first.status.applied,
+    'the snapshot has three seats',
+  )
   first.tune({ timeouts: { snapshotMs: undefined } })
   await first.submit.buy()
   await Promise.all(replicas.map((replica) => replica.close()))
@@ -236,7 +239,7 @@ for (const [machine, difference] of changes)
 test('the names are also checked if the log has no VIEW entry any more', async () => {
   const group = new Group([1])
   const [replica] = await group.sellThree({ limits: { retainedEntriesMax: 1 }, timeouts: { snapshotMs: 1 } })
-  await until(() => (replica.status.stored?.snapshot ?? 0) > 1, 'a snapshot is stored')
+  await waitUntil(() => (replica.status.stored?.snapshot ?? 0) > 1, 'a snapshot is stored')
   await replica.close()
   assert.match(await rejection(group.open(1, withRefund)), "adds command 'refund'")
 })

@@ -2,10 +2,10 @@
 
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { MemoryNetwork } from '../in-process/memory-network.ts'
 import { defineMachine } from '../machine/define-machine.ts'
 import { Table, type TableChange } from '../machine/tables/table.ts'
-import { until } from './cluster.test-support.ts'
 import { openReplica } from './open-replica.ts'
 import type { ReplicaOptions } from './options.ts'
 import type { Replica } from './replica.ts'
@@ -129,14 +129,14 @@ test('a replica that receives a snapshot reports the differences from its previo
         (change) => heard.push(text(change)),
       )
       network.partition([[1, 2], [3]])
-      await until(() => first.status.members.length === 2, 'node 3 is away')
+      await waitUntil(() => first.status.members.length === 2, 'node 3 is away')
       await first.submit.put({ added: 1, changed: 2, same: 1 })
       await first.submit.remove('removed')
       for (let at = 0; at < 20; at++) await first.submit.touch()
       const current = third.once('current')
       network.heal()
       assert.ok(((await current).snapshot ?? 0) > 0, 'it has received a snapshot')
-      await until(() => heard.length >= 3, 'all changes')
+      await waitUntil(() => heard.length >= 3, 'all changes')
       assert.equal(heard, ['added - 1', 'changed 1 2', 'removed 1 -'])
     },
     { retainedEntriesMax: 1, retainedBytesMax: 1 },
@@ -160,7 +160,7 @@ test('a replica that diverged and starts over reports only the table entries tha
       await diverged
       await current
       await third.submit.put({ last: 1 })
-      await until(() => heard.length > 1, 'the changes')
+      await waitUntil(() => heard.length > 1, 'the changes')
       assert.equal(heard, ['wrong 2 1', 'last - 1'])
     },
     { chunkBytesMax: 1000 },

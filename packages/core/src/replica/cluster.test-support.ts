@@ -1,6 +1,5 @@
 // A group of replicas on an in-memory network, for tests.
 
-import { setTimeout as sleep } from 'node:timers/promises'
 import { QuorateError, Rejection } from '../errors.ts'
 import { MemoryNetwork } from '../in-process/memory-network.ts'
 import { defineMachine } from '../machine/define-machine.ts'
@@ -94,14 +93,6 @@ export function onCluster(play: (cluster: Cluster) => Promise<void>, nodes?: rea
 
 /** Like `onCluster`, for a replica that is the only voter. */
 export const onOneNode = (play: (cluster: Cluster) => Promise<void>) => onCluster(play, [1])
-
-export async function until(condition: () => boolean, what: string): Promise<void> {
-  const endMs = performance.now() + limitMs
-  while (!condition()) {
-    if (performance.now() > endMs) throw new Error(`Not within ${limitMs / 1000} s: ${what}`)
-    await sleep(2)
-  }
-}
 
 /** Returns code and outcome of a call's error, or `'fulfilled'`. */
 export async function failureOf(call: Promise<unknown>): Promise<string> {

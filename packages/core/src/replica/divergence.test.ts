@@ -3,10 +3,11 @@
 import { once } from 'node:events'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { MemoryNetwork } from '../in-process/memory-network.ts'
 import { MemoryDisk } from '../in-process/memory-storage.ts'
 import { defineMachine } from '../machine/define-machine.ts'
-import { failureOf, until } from './cluster.test-support.ts'
+import { failureOf } from './cluster.test-support.ts'
 import { openReplica } from './open-replica.ts'
 import type { Replica } from './replica.ts'
 
@@ -104,7 +105,7 @@ for (const place of [0, 1, 2] as const) {
       beginEpoch(network)
       const { after, index } = await diverged
       assert.ok(after < index)
-      await until(() => isBack(node), 'the replica is up to date again')
+      await waitUntil(() => isBack(node), 'the replica is up to date again')
       assert.is(replica.state.value, 10)
       const values = [...replica.history.entries()].map(({ state }) => state.value)
       assert.is(values.includes(10) && !values.includes(11), true)
@@ -113,7 +114,7 @@ for (const place of [0, 1, 2] as const) {
       assert.is(disk.archives.length, 1)
       const [other] = nodes.filter((each) => each !== node) as [Node]
       await other.replica.close()
-      await until(() => replica.status.members.length === 2, 'two members are left')
+      await waitUntil(() => replica.status.members.length === 2, 'two members are left')
       assert.is(await replica.submit.add(1), 11)
     }),
   )
@@ -127,7 +128,7 @@ test(
     replica.tune({ limits: { batchCommandsMax: 512 } })
     await skewOnce(node, nodes)
     beginEpoch(network)
-    await until(() => isBack(node), 'the replica is up to date again')
+    await waitUntil(() => isBack(node), 'the replica is up to date again')
     const before = replica.status.applied
     await Promise.all(Array.from({ length: 10 }, () => replica.submit.add(1)))
     // With the bounds given at opening, each command would be an entry of its own. Ticks may add entries.
@@ -167,9 +168,9 @@ test('a replica whose machine always computes a wrong state starts over twice, a
   await Promise.all(opened.map((replica) => replica.ready()))
   await opened[0]?.submit.add(10)
   network.partition([[1, 2], [3]])
-  await until(() => first.status.members.length === 2, 'two members are left')
+  await waitUntil(() => first.status.members.length === 2, 'two members are left')
   network.heal()
-  await until(() => published.includes('stopped'), 'the third replica has stopped')
+  await waitUntil(() => published.includes('stopped'), 'the third replica has stopped')
   assert.equal(published, ['diverged', 'diverged', 'diverged', 'stopped'])
   await Promise.all(opened.map((replica) => replica.close()))
 })
@@ -190,7 +191,7 @@ test(
       shown = node.replica.state.value
     })
     beginEpoch(network)
-    await until(() => isBack(node), 'the replica is up to date again')
+    await waitUntil(() => isBack(node), 'the replica is up to date again')
     await nodes[0].replica.submit.add(5)
     assert.is(await node.replica.read((state) => state.value), 15)
     assert.is(shown, 0)
@@ -228,13 +229,13 @@ test('if a replica starts over and gets a shorter log through `force`, it still 
     await second.replica.submit.add(1)
     // On a slow host, another epoch may begin by itself. Then node 5 has already diverged.
     const hasDiverged = (): boolean => last.replica.status.divergences > 0
-    await until(() => last.replica.state.value === 52 || hasDiverged(), 'node 5 has a wrong state')
+    await waitUntil(() => last.replica.state.value === 52 || hasDiverged(), 'node 5 has a wrong state')
     if (!hasDiverged()) network.reform([2, 3, 4, 5])
-    await until(() => survivor.replica.status.members.length === 2, 'node 5 has started over')
+    await waitUntil(() => survivor.replica.status.members.length === 2, 'node 5 has started over')
     survivor.replica.force({ missing: [2, 3, 4], voters: [1] })
     await Promise.all([survivor, last].map(({ replica }) => replica.ready()))
     assert.is(await survivor.replica.submit.add(7), 7)
-    await until(() => last.replica.state.value === 7, 'node 5 has the new value')
+    await waitUntil(() => last.replica.state.value === 7, 'node 5 has the new value')
     await last.replica.close()
     const emitted: unknown[] = []
     for await (const { event } of events) emitted.push(event)
@@ -285,8 +286,8 @@ test(
     for (let round = 1; round <= 3; round++) {
       await skewOnce(nodes[1], nodes)
       beginEpoch(network)
-      await until(() => replica.status.divergences === round, `divergence ${round}`)
-      if (round < 3) await until(() => published.at(-1) === 'current', 'the replica is back')
+      await waitUntil(() => replica.status.divergences === round, `divergence ${round}`)
+      if (round < 3) await waitUntil(() => published.at(-1) === 'current', 'the replica is back')
     }
     const { error } = await stopped
     assert.is(error.code, 'Diverged')
@@ -294,7 +295,7 @@ test(
     // The error mentions `previous` only if the machine supports several versions.
     assert.not.match(error.message, /previous/)
     assert.is(await failureOf(replica.submit.add(1)), 'Diverged unapplied')
-    await until(() => nodes[0].replica.status.members.length === 2, 'node 2 has left')
+    await waitUntil(() => nodes[0].replica.status.members.length === 2, 'node 2 has left')
     assert.is(await nodes[0].replica.submit.add(1), 31)
   }),
 )

@@ -3,8 +3,9 @@
 import { channel } from 'node:diagnostics_channel'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
 import type { Obstacle } from '../protocol/output.ts'
-import { type CounterReplica, failureOf, onCluster, onOneNode, until } from './cluster.test-support.ts'
+import { type CounterReplica, failureOf, onCluster, onOneNode } from './cluster.test-support.ts'
 import { describeObstacle } from './describe.ts'
 import type { Emitted, ReplicaEventName } from './events.ts'
 
@@ -47,7 +48,7 @@ test(
     await replica.once('no-quorum')
     cluster.network.heal()
     await replica.once('primary')
-    await until(() => published.at(-1) === 'primary', 'all is published')
+    await waitUntil(() => published.at(-1) === 'primary', 'all is published')
     // On a slow host, the first rounds after the heal may fail, so that `no-quorum` is published again.
     const once = published.filter((each, place) =>
       each.startsWith('view')
@@ -227,7 +228,7 @@ test(
     replica.on('view', () => heard.push('second'))
     const endLast = replica.on('view', () => heard.push('ended'))
     cluster.network.reform([1])
-    await until(() => heard.length > 0 && thrown.length > 0, 'both listeners were called')
+    await waitUntil(() => heard.length > 0 && thrown.length > 0, 'both listeners were called')
     end()
     assert.is(String(thrown[0]), 'Error: of a listener')
     assert.not(heard.includes('ended'))
@@ -259,7 +260,7 @@ test(
       (value) => heard.push(value),
     )
     assert.is(await replica.submit.add(1), 1)
-    await until(() => thrown.length === 2, 'both errors are thrown')
+    await waitUntil(() => thrown.length === 2, 'both errors are thrown')
     end()
     assert.equal(thrown.map(String).sort(), ['Error: of a listener', 'Error: of a selector'])
     assert.equal(heard, [1])

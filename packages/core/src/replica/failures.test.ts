@@ -3,19 +3,13 @@
 import { setImmediate } from 'node:timers/promises'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
 import type { Rejection } from '../errors.ts'
 import { MemoryNetwork } from '../in-process/memory-network.ts'
 import { MemoryDisk } from '../in-process/memory-storage.ts'
 import { defineMachine } from '../machine/define-machine.ts'
 import type { Channel, Transport, TransportListener } from '../ports/transport.ts'
-import {
-  type Cluster,
-  type CounterReplica,
-  failureOf,
-  onCluster,
-  onOneNode,
-  until,
-} from './cluster.test-support.ts'
+import { type Cluster, type CounterReplica, failureOf, onCluster, onOneNode } from './cluster.test-support.ts'
 import { openReplica } from './open-replica.ts'
 
 const test = suite('failures')
@@ -180,7 +174,7 @@ test(
     disk.fail(new Error('The disk is full.'))
     assert.match((await stopped).error.message, /on node 1 has stopped and left: The disk is full/)
     assert.match(await open, /StorageFailed unknown|fulfilled/)
-    await until(() => second.status.members.length === 2, 'the first replica has left')
+    await waitUntil(() => second.status.members.length === 2, 'the first replica has left')
     assert.type(await second.submit.add(1), 'number')
   }),
 )
@@ -197,7 +191,7 @@ async function warningsAtStop(listen: (replica: CounterReplica) => void): Promis
     listen(replica)
     disk.fail(new Error('The disk is full.'))
     await failureOf(replica.submit.add(1))
-    await until(() => replica.status.ended !== null, 'the replica has stopped')
+    await waitUntil(() => replica.status.ended !== null, 'the replica has stopped')
   })()
   await setImmediate() // A warning is emitted on the next turn.
   process.off('warning', note)
@@ -215,7 +209,7 @@ test(
     const first = await cluster.open(1)
     const second = await cluster.open(2)
     const early = second.submit.add(1)
-    await until(() => first.status.members.length === 2 && first.status.obstacle !== null, 'node 1 waits')
+    await waitUntil(() => first.status.members.length === 2 && first.status.obstacle !== null, 'node 1 waits')
     const late = await first.ready({ deadlineMs: 100 }).catch(String)
     assert.match(String(late), /deadline passed before the replica was ready: .* start node 3, or restart it/)
     assert.is(first.status.obstacle?.reason, 'bootstrap')
@@ -237,7 +231,7 @@ test(
     const forgetToAwait = () => replica.submit.register('a').catch(({ stack }: Error) => `${stack}`)
     const stacks: Promise<unknown>[] = []
     stacks.push(forgetToAwait())
-    await until(() => replica.status.pending.commands === 0, 'the answer')
+    await waitUntil(() => replica.status.pending.commands === 0, 'the answer')
     assert.match(`${await stacks[0]}`, /the reducer 'register' rejected the command(.|\n)*forgetToAwait/)
     await replica.close()
     const closed = await replica.read(() => 1).catch((thrown: Error) => thrown.stack)
@@ -294,7 +288,7 @@ test(
     const [first] = await cluster.openAll((nodeid) => (nodeid === 1 ? { transport } : {}))
     transport.full = true
     const open = first?.submit.add(1).catch(String)
-    while (transport.refused === 0) await new Promise((resolve) => setTimeout(resolve, 1))
+    await waitUntil(() => transport.refused > 0)
     await first?.close()
     assert.match(String(await open), /Closed|closed/)
   }),
@@ -378,11 +372,11 @@ test('each replica reports errors of a timer and of onMembership, and continues'
       if (warning.notice === 'machine-failed') texts.push(`${warning.name}: ${warning.text}`)
     })
   await second.submit.failLater('a')
-  await until(() => texts.length === 2, 'both replicas have reported the error')
+  await waitUntil(() => texts.length === 2, 'both replicas have reported the error')
   for (const text of texts) assert.match(text, /^fail: The timer 'fail' failed at entry \d+: a bug/)
   const { value } = first.state
   await second.close()
-  await until(() => texts.length === 3, 'the first replica has reported the error')
+  await waitUntil(() => texts.length === 3, 'the first replica has reported the error')
   assert.match(String(texts[2]), /^onMembership: onMembership failed at entry \d+: 1 left/)
   assert.is(await first.submit.add(1), value + 1)
   await first.close()
@@ -414,14 +408,14 @@ test('the machine learns why each member has left', async () => {
     openReplica({ machine: departures, group: 'departures', transport: network.node(nodeid), voters: [1] })
   const replicas = await Promise.all([open(1), open(2), open(3), open(4)])
   const [first, second, third] = replicas
-  await until(() => first.status.members.length === 4, 'all are members')
+  await waitUntil(() => first.status.members.length === 4, 'all are members')
   await second.ready()
   await second.close()
-  await until(() => first.state.left.length === 1, 'node 2 has left')
+  await waitUntil(() => first.state.left.length === 1, 'node 2 has left')
   network.killProcess(third.status.self)
-  await until(() => first.state.left.length === 2, 'node 3 has left')
+  await waitUntil(() => first.state.left.length === 2, 'node 3 has left')
   network.crashNode(4)
-  await until(() => first.state.left.length === 3, 'node 4 has left')
+  await waitUntil(() => first.state.left.length === 3, 'node 4 has left')
   assert.equal(first.state.left, ['2 left', '3 process-died', '4 node-lost'])
   await Promise.all(replicas.map((replica) => replica.close()))
 })
@@ -434,7 +428,7 @@ test('a warning without listeners becomes a process warning', async () => {
   process.on('warning', note)
   for (const key of ['a', 'b', 'c']) await replica.submit.failLater(key)
   await replica.submit.add(0) // By then, all timers have fired.
-  await until(() => warnings.length > 0, 'the warning is emitted')
+  await waitUntil(() => warnings.length > 0, 'the warning is emitted')
   process.off('warning', note)
   assert.is(warnings.length, 1, 'one warning for all timers that call the same function')
   assert.match(String(warnings[0]), /^The replica of 'alarm' on node 1: The timer 'fail' failed/)

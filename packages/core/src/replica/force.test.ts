@@ -2,8 +2,9 @@
 
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { MemoryDisk } from '../in-process/memory-storage.ts'
-import { type Cluster, type CounterReplica, onCluster, onOneNode, until } from './cluster.test-support.ts'
+import { type Cluster, type CounterReplica, onCluster, onOneNode } from './cluster.test-support.ts'
 import type { ReplicaStatus } from './status.ts'
 
 const test = suite('force')
@@ -15,7 +16,7 @@ async function splitByForce({ network }: Cluster, [survivor, second, third]: Thr
   await Promise.all([second, third].map((replica) => replica.read(() => {})))
   network.partition([[1], [2, 3]])
   await second.submit.add(100)
-  await until(() => !survivor.status.primary, 'node 1 is alone')
+  await waitUntil(() => !survivor.status.primary, 'node 1 is alone')
   survivor.force({ missing: [2, 3], voters: [1] })
   await survivor.ready()
 }
@@ -29,7 +30,7 @@ test(
     const [survivor, second, third] = (await cluster.openAll()) as Three
     await survivor.submit.add(1)
     await Promise.all([second.close(), third.close()])
-    await until(() => survivor.status.obstacle?.reason === 'no-quorum', 'the survivor waits')
+    await waitUntil(() => survivor.status.obstacle?.reason === 'no-quorum', 'the survivor waits')
     const waiting = survivor.submit.add(10)
     survivor.force({ missing: [2, 3], voters: [1] })
     assert.is(await waiting, 11)
@@ -43,7 +44,7 @@ test(
   onCluster(async (cluster) => {
     const [survivor, second, third] = (await cluster.openAll()) as Three
     await Promise.all([second.close(), third.close()])
-    await until(() => survivor.status.obstacle?.reason === 'no-quorum', 'the survivor waits')
+    await waitUntil(() => survivor.status.obstacle?.reason === 'no-quorum', 'the survivor waits')
     const noQuorum = survivor.once('no-quorum')
     survivor.force({ missing: [2], voters: [1] })
     assert.equal((await noQuorum).obstacle, { reason: 'no-quorum', missing: [3] })
@@ -61,7 +62,7 @@ test(
     const warnings: string[] = []
     second.on('warning', ({ notice }) => warnings.push(notice))
     cluster.network.heal()
-    await until(() => replicas.every(({ status }) => isIn(status, [1])), 'all are back')
+    await waitUntil(() => replicas.every(({ status }) => isIn(status, [1])), 'all are back')
     assert.equal(warnings, ['archived'])
     assert.equal(
       replicas.map(({ status }) => status.role),
@@ -84,10 +85,10 @@ test(
     })()
     for (let i = 0; i < 20; i++) await second.submit.register(`given up ${i}`)
     cluster.network.heal()
-    await until(() => replicas.every(({ status }) => isIn(status, [1])), 'all are back')
+    await waitUntil(() => replicas.every(({ status }) => isIn(status, [1])), 'all are back')
     const before = emitted.length
     await survivor.submit.register('kept')
-    await until(() => emitted.length > before, 'the new events are emitted')
+    await waitUntil(() => emitted.length > before, 'the new events are emitted')
     assert.equal(emitted.at(-1), { registered: 'kept' })
     await second.close()
     await reading

@@ -1,7 +1,8 @@
 import { suite } from 'uvu'
 import { equal, is } from 'uvu/assert'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { MemoryDisk } from '../in-process/memory-storage.ts'
-import { type Cluster, type CounterReplica, onCluster, until } from './cluster.test-support.ts'
+import { type Cluster, type CounterReplica, onCluster } from './cluster.test-support.ts'
 
 const test = suite('closing with the policy votequorum')
 
@@ -57,7 +58,7 @@ test(
   'a replica that is cut off closes with a warning',
   onPair(async ({ a, b, cluster }) => {
     cluster.network.partition([[1], [2]])
-    await until(() => !a.status.primary && !b.status.primary, 'the partition')
+    await waitUntil(() => !a.status.primary && !b.status.primary, 'the partition')
     for (const replica of [a, b]) equal(await close(replica), ['hand-over-failed'])
   }),
 )

@@ -5,9 +5,10 @@ import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { suite } from 'uvu'
 import { equal, is, ok, throws } from 'uvu/assert'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { MemoryDisk } from '../in-process/memory-storage.ts'
 import type { HistoryBatch, HistoryRecord } from '../machine/history.ts'
-import { type CounterReplica, onCluster, onOneNode, until } from './cluster.test-support.ts'
+import { type CounterReplica, onCluster, onOneNode } from './cluster.test-support.ts'
 
 const test = suite('history')
 const history = {}
@@ -56,7 +57,7 @@ test(
     await add(first as CounterReplica, 5)
     await third?.read(() => {})
     cluster.network.partition([[1, 2], [3]])
-    await until(() => first?.status.members.length === 2, 'node 3 is away')
+    await waitUntil(() => first?.status.members.length === 2, 'node 3 is away')
     await add(first as CounterReplica, 30)
     const current = third?.once('current')
     cluster.network.heal()
@@ -77,12 +78,12 @@ test(
     second?.history.follow((batch) => batches.push(batch))
     cluster.network.partition([[1], [2, 3]])
     await second?.submit.add(100)
-    await until(() => survivor?.status.primary === false, 'node 1 is alone')
+    await waitUntil(() => survivor?.status.primary === false, 'node 1 is alone')
     survivor?.force({ missing: [2, 3], voters: [1] })
     await survivor?.submit.add(10)
     ok(batches.length > 0 && batches.every(({ restarted }) => !restarted))
     cluster.network.heal()
-    await until(() => second?.state.value === 11, 'node 2 has the forced log')
+    await waitUntil(() => second?.state.value === 11, 'node 2 has the forced log')
     is(checkStates(second as CounterReplica), 0)
     is(batches.filter(({ restarted }) => restarted).length, 1)
     const inputs = [...(second as CounterReplica).history.entries()].flatMap(({ records }) =>
@@ -108,14 +109,14 @@ test(
     })
     await add(replica, 11)
     release()
-    await until(() => batches.length === 2, 'the second batch')
+    await waitUntil(() => batches.length === 2, 'the second batch')
     equal(batches, [
       [1, 0],
       [10, 0],
     ])
     await add(replica, 40)
     release()
-    await until(() => batches.length === 3, 'the third batch')
+    await waitUntil(() => batches.length === 3, 'the third batch')
     const [entries, missed] = batches[2] ?? [0, 0]
     ok(entries >= 14 && entries <= 16)
     is(entries + missed, 40)

@@ -1,6 +1,6 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { until } from './cluster.test-support.ts'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { Inbox } from './inbox.ts'
 
 /** Returns the inbox of a loop that needs three more slices. */
@@ -25,7 +25,7 @@ test('events keep their order, and the loop is muted until it learns of a lost c
   inbox.event({ type: 'down', error: new Error('killed') })
   inbox.afterEvents(() => handled.push('fenced'))
   assert.equal(handled, [])
-  await until(() => handled.length > 0, 'the end of the pause')
+  await waitUntil(() => handled.length > 0, 'the end of the pause')
   assert.equal(handled, ['drain, muted', 'down', 'fenced'])
 })
 

@@ -1,7 +1,8 @@
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { MemoryDisk } from '../in-process/memory-storage.ts'
-import { failureOf, onCluster, onOneNode, until } from './cluster.test-support.ts'
+import { failureOf, onCluster, onOneNode } from './cluster.test-support.ts'
 
 const test = suite('replica.metadata')
 
@@ -33,7 +34,7 @@ test(
     const reported: unknown[] = []
     blank.on('metadata', () => reported.push(blank.metadata.records.get('owner')))
     assert.is.not((await blank.once('current')).snapshot, null)
-    await until(() => reported.length > 0, 'the event')
+    await waitUntil(() => reported.length > 0, 'the event')
     assert.equal(reported.at(-1), { name: 'ann' })
   }),
 )

@@ -2,13 +2,14 @@
 
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { MemoryNetwork } from '../in-process/memory-network.ts'
 import { MemoryDisk } from '../in-process/memory-storage.ts'
 import { defineMachine } from '../machine/define-machine.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { Channel, Transport, TransportEvent, TransportListener } from '../ports/transport.ts'
 import { systemClock } from './clock.ts'
-import { type CounterReplica, counter, failureOf, onCluster, until } from './cluster.test-support.ts'
+import { type CounterReplica, counter, failureOf, onCluster } from './cluster.test-support.ts'
 import { openReplica } from './open-replica.ts'
 import type { ReplicaOptions } from './options.ts'
 
@@ -130,7 +131,7 @@ test('a join that succeeds after the signal has fired is undone', async () => {
     }
   assert.is(await givenUp((giveUp) => ({ join: join(giveUp) })), 'Aborted')
   goOn()
-  await until(() => members.includes(2) && members.at(-1) === 1, 'the process has joined and left')
+  await waitUntil(() => members.includes(2) && members.at(-1) === 1, 'the process has joined and left')
   await witness.close()
 })
 
@@ -147,7 +148,7 @@ test('if a late join cannot be undone, the process continues', async () => {
   }
   assert.is(await givenUp((giveUp) => ({ join: join(giveUp) })), 'Aborted')
   // An unhandled rejection would fail this test file.
-  await until(() => hasClosed, 'the channel is closed')
+  await waitUntil(() => hasClosed, 'the channel is closed')
 })
 
 // If a node's daemon returns with another node id, the replica stops: its vote and its storage belong to the old id.

@@ -2,13 +2,14 @@
 
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { QuorateError } from '../errors.ts'
 import { MemoryNetwork } from '../in-process/memory-network.ts'
 import { MemoryDisk } from '../in-process/memory-storage.ts'
 import { defineMachine } from '../machine/define-machine.ts'
 import type { Storage } from '../ports/storage.ts'
 import type { Transport } from '../ports/transport.ts'
-import { type CounterReplica, counter, onCluster, until } from './cluster.test-support.ts'
+import { type CounterReplica, counter, onCluster } from './cluster.test-support.ts'
 import { openReplica } from './open-replica.ts'
 import type { ReplicaOptions } from './options.ts'
 import type { VotersDiffer } from './supervision.ts'
@@ -279,7 +280,7 @@ test('after the node list was edited, a replica keeps its voters and warns once.
   await again.submit.add(1)
   assert.equal(again.status.voters.nodeids, [1])
   network.partition([[1], [2]])
-  await until(() => again.status.members.length === 1, 'node 1 is alone')
+  await waitUntil(() => again.status.members.length === 1, 'node 1 is alone')
   await again.submit.add(1)
   assert.equal(warnings, [{ notice: 'voters-differ', voters: [1], configured: [1, 2] }])
   await again.close()
@@ -292,7 +293,7 @@ for (const voters of [undefined, [1, 2]])
     const network = new MemoryNetwork({ nodes: [1] })
     const disk = new MemoryDisk()
     const waiting = await open(network, [1, 2], { storage: disk.open(), voters })
-    await until(() => waiting.status.obstacle !== null, 'node 1 waits for node 2')
+    await waitUntil(() => waiting.status.obstacle !== null, 'node 1 waits for node 2')
     await waiting.close()
     const alone = await open(network, [1], { storage: disk.open(), voters: voters && [1] })
     const warnings = differences(alone)
@@ -339,7 +340,7 @@ test(
       const open = (nodeid: number) => cluster.open(nodeid, { voters: undefined, votersMax: 2 })
       const [first] = await Promise.all([open(1), open(2)])
       const warnings = differences(first)
-      await until(() => first.status.members.length === 2 && first.status.obstacle !== null, 'they wait')
+      await waitUntil(() => first.status.members.length === 2 && first.status.obstacle !== null, 'they wait')
       assert.is(first.status.primary, false)
       const last = await open(3)
       await Promise.all([first.submit.add(1), last.submit.add(1)])

@@ -4,6 +4,7 @@ import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { MemoryNetwork } from '../in-process/memory-network.ts'
 import type { Incarnation } from '../model/identity.ts'
 import type { Clock } from '../ports/clock.ts'
@@ -202,7 +203,7 @@ async function openAlone() {
 test('without a listener for `no-quorum`, a process warning names the missing node', async () => {
   await using alone = await openAlone()
   await alone.replica.once('no-quorum')
-  while (!('missing' in (alone.replica.status.obstacle ?? {}))) await sleep(5)
+  await waitUntil(() => 'missing' in (alone.replica.status.obstacle ?? {}))
   const warned = once(process, 'warning')
   await alone.warn()
   const [warning] = (await warned) as [Error & { code: string }]

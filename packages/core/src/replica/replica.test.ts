@@ -2,17 +2,11 @@
 
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { QuorateError, Rejection } from '../errors.ts'
 import { MemoryNetwork } from '../in-process/memory-network.ts'
 import { defineMachine, type StateOf } from '../machine/define-machine.ts'
-import {
-  type CounterReplica,
-  type counter,
-  failureOf,
-  onCluster,
-  onOneNode,
-  until,
-} from './cluster.test-support.ts'
+import { type CounterReplica, type counter, failureOf, onCluster, onOneNode } from './cluster.test-support.ts'
 import { openReplica } from './open-replica.ts'
 import type { Replica } from './replica.ts'
 
@@ -29,7 +23,7 @@ test(
     assert.is(await first.submit.add(5), 5)
     assert.is(await second.submit.add(2), 7)
     assert.is(await third.read((state) => state.value), 7)
-    await until(
+    await waitUntil(
       () => first.state.value === 7 && second.state.value === 7,
       'both replicas have applied both commands',
     )
@@ -110,8 +104,8 @@ test(
         [1, 4],
         [2, 3],
       ])
-      await until(() => one?.status.primary === false, 'node 1 is alone with the learner')
-      await until(() => two?.status.primary === true, 'nodes 2 and 3 have a quorum')
+      await waitUntil(() => one?.status.primary === false, 'node 1 is alone with the learner')
+      await waitUntil(() => two?.status.primary === true, 'nodes 2 and 3 have a quorum')
       assert.is(
         await failureOf((learner as CounterReplica).with({ deadlineMs: 300 }).submit.add(1)),
         'DeadlineExceeded unapplied',

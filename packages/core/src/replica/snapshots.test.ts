@@ -6,19 +6,13 @@ import { original } from 'immer'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { equal, is } from 'uvu/assert'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { MemoryNetwork } from '../in-process/memory-network.ts'
 import { MemoryDisk } from '../in-process/memory-storage.ts'
 import { defineMachine } from '../machine/define-machine.ts'
 import type { Storage, Stored } from '../ports/storage.ts'
 import type { Channel, Transport } from '../ports/transport.ts'
-import {
-  type Cluster,
-  type CounterReplica,
-  counter,
-  onCluster,
-  onOneNode,
-  until,
-} from './cluster.test-support.ts'
+import { type Cluster, type CounterReplica, counter, onCluster, onOneNode } from './cluster.test-support.ts'
 import { stateAtEnd } from './offline-tools.ts'
 import { openReplica } from './open-replica.ts'
 import type { ReplicaOptions } from './options.ts'
@@ -166,7 +160,7 @@ test(
       ...small,
     })
     const adding = add(replica, 100)
-    await until(() => waiting.length > 0, 'a snapshot')
+    await waitUntil(() => waiting.length > 0, 'a snapshot')
     assert.is(replica.status.stored?.snapshot, 0)
     waiting.shift()?.()
     assert.ok((replica.status.stored?.snapshot ?? 0) > 0)
@@ -192,15 +186,15 @@ test(
       CounterReplica,
     ]
     await add(other, 10)
-    await until(() => replica.status.stored?.last === replica.status.applied, 'all is on disk')
+    await waitUntil(() => replica.status.stored?.last === replica.status.applied, 'all is on disk')
     isSlow = true
     const { applied, appliedCommands } = replica.status
     await add(other, 10)
-    await until(() => replica.status.appliedCommands === appliedCommands + 10, 'all is applied')
+    await waitUntil(() => replica.status.appliedCommands === appliedCommands + 10, 'all is applied')
     assert.is(replica.status.stored?.last, applied)
     isSlow = false
     for (const done of waiting) done()
-    await until(() => replica.status.stored?.last === replica.status.applied, 'all is on disk again')
+    await waitUntil(() => replica.status.stored?.last === replica.status.applied, 'all is on disk again')
   }),
 )
 
@@ -210,7 +204,7 @@ test(
     const disk = new MemoryDisk()
     const replica = await open(cluster, disk, { limits: { logBytesMax: 100 } })
     await Promise.all(Array.from({ length: 2000 }, (_, n) => replica.submit.register(`name ${n}`)))
-    await until(() => (replica.status.stored?.snapshot ?? 0) > 0, 'a snapshot')
+    await waitUntil(() => (replica.status.stored?.snapshot ?? 0) > 0, 'a snapshot')
     const before = replica.status.stored?.snapshot
     await add(replica, 20)
     assert.is(replica.status.stored?.snapshot, before)
@@ -235,7 +229,7 @@ test('a state that cannot be encoded stops the replica with an error that names 
   await using replica = await openReplica({ ...options, limits: { logBytesMax: 1 } })
   await replica.ready()
   await Promise.allSettled(Array.from({ length: 100 }, () => replica.submit.spoil()))
-  await until(() => replica.status.ended !== null, 'the replica has stopped')
+  await waitUntil(() => replica.status.ended !== null, 'the replica has stopped')
   assert.match(
     String(replica.status.ended),
     /state cannot be encoded as a snapshot: .* state\.kept\.at is an instance of URL/,
@@ -287,7 +281,7 @@ test(
       await first.ready()
       const name = 'large'.repeat(10_000)
       await first.submit.register(name)
-      await until(() => second.state.names.length === 1, 'node 2 has the name')
+      await waitUntil(() => second.state.names.length === 1, 'node 2 has the name')
       cluster.network.partition([[1], [2, 3, 4]])
       const learner = await cluster.open(4, { voters })
       await learner.ready()

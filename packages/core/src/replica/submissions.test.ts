@@ -4,19 +4,13 @@ import { getEventListeners } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
 import type { QuorateError } from '../errors.ts'
 import { MemoryNetwork } from '../in-process/memory-network.ts'
 import { CommandBatch, encodeCommand } from '../machine/commands.ts'
 import { onAbort } from './call-options.ts'
 import { systemClock } from './clock.ts'
-import {
-  type Cluster,
-  type CounterReplica,
-  counter,
-  failureOf,
-  onCluster,
-  until,
-} from './cluster.test-support.ts'
+import { type Cluster, type CounterReplica, counter, failureOf, onCluster } from './cluster.test-support.ts'
 import { openReplica } from './open-replica.ts'
 import { Submissions } from './submissions.ts'
 
@@ -34,7 +28,7 @@ async function withHungOthers(cluster: Cluster): Promise<Three> {
 async function withoutQuorum(cluster: Cluster, options = {}): Promise<Three> {
   const replicas = (await cluster.openAll(() => options)) as Three
   cluster.network.partition([[1], [2, 3]])
-  await until(() => !replicas[0].status.primary, 'node 1 knows that it is alone')
+  await waitUntil(() => !replicas[0].status.primary, 'node 1 knows that it is alone')
   return replicas
 }
 
@@ -242,7 +236,7 @@ test(
     assert.is(await failureOf(replica.submit.add(5)), 'Closed unapplied')
     assert.is(await failureOf(replica.ready()), 'Closed')
     // The commands that were sent have reached the others.
-    await until(() => second.state.value === 3, 'the commands that were sent')
+    await waitUntil(() => second.state.value === 3, 'the commands that were sent')
   }),
 )
 
@@ -252,7 +246,7 @@ test(
     const [first, second] = (await cluster.openAll()) as Three
     await Promise.all([first.close(), first.close()])
     await first[Symbol.asyncDispose]()
-    await until(() => second.status.members.length === 2, 'the first replica has left')
+    await waitUntil(() => second.status.members.length === 2, 'the first replica has left')
   }),
 )
 

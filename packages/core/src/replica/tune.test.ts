@@ -2,18 +2,12 @@
 
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { QuorateError } from '../errors.ts'
 import { MemoryNetwork } from '../in-process/memory-network.ts'
 import { defineMachine } from '../machine/define-machine.ts'
 import type { Tunables } from './change-bounds.ts'
-import {
-  type CounterReplica,
-  counter,
-  failureOf,
-  onCluster,
-  onOneNode,
-  until,
-} from './cluster.test-support.ts'
+import { type CounterReplica, counter, failureOf, onCluster, onOneNode } from './cluster.test-support.ts'
 import { openReplica } from './open-replica.ts'
 
 const test = suite('tuning')
@@ -61,7 +55,7 @@ test(
   onCluster(async (cluster) => {
     const [replica] = (await cluster.openAll()) as [CounterReplica]
     cluster.network.partition([[1], [2, 3]])
-    await until(() => !replica.status.primary, 'node 1 knows that it is alone')
+    await waitUntil(() => !replica.status.primary, 'node 1 knows that it is alone')
     const read = failureOf(replica.read((state) => state.value))
     replica.tune({ timeouts: { noQuorumMs: 1 } })
     assert.is(await read, 'NoQuorum')

@@ -3,6 +3,7 @@
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { z } from 'zod'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { QuorateError } from '../errors.ts'
 import { MemoryNetwork } from '../in-process/memory-network.ts'
 import { MemoryDisk } from '../in-process/memory-storage.ts'
@@ -11,7 +12,6 @@ import { defineMachine, type Machine } from '../machine/define-machine.ts'
 import { Table } from '../machine/tables/table.ts'
 import type { Notice } from '../protocol/output.ts'
 import { systemClock } from './clock.ts'
-import { until } from './cluster.test-support.ts'
 import { openReplica } from './open-replica.ts'
 import { Participation } from './participation.ts'
 import type { Replica } from './replica.ts'
@@ -79,10 +79,10 @@ async function halfUpgraded<Old extends Machine, New extends Machine>(before: Ol
     /** @param meanwhile runs while the group has no quorum, so that its commands are applied after the switch */
     async finish<T>(meanwhile: () => T): Promise<T> {
       await second.close()
-      await until(() => !replica.status.primary, 'the quorum is lost')
+      await waitUntil(() => !replica.status.primary, 'the quorum is lost')
       const result = meanwhile()
       second = await openSecond(after)
-      await until(() => replica.version === after.version, 'the group has switched')
+      await waitUntil(() => replica.version === after.version, 'the group has switched')
       return result
     },
     [Symbol.asyncDispose]: async () => void (await Promise.all([replica.close(), second.close()])),
@@ -270,7 +270,7 @@ for (const hasDisk of [false, true])
         await replica.submit.add(1)
       }
     const [again] = replicas as [(typeof replicas)[0]]
-    await until(() => again.status.versions.machine === 3, 'all run version 3')
+    await waitUntil(() => again.status.versions.machine === 3, 'all run version 3')
     assert.is(await again.read(({ value }) => value), 7)
     await Promise.all(replicas.map((replica) => replica.close()))
   })
@@ -333,7 +333,7 @@ test('a rolling upgrade migrates once on each replica, and no command comes betw
   assert.match(await late, /^VersionTooNew, unapplied/)
   assert.is(await second.submit.add(-10), -8)
   const replicas = [first, second, third]
-  await until(() => replicas.every(({ state }) => state.value === -8), 'all have applied the command')
+  await waitUntil(() => replicas.every(({ state }) => state.value === -8), 'all have applied the command')
   assert.equal([migrations, replicas.map(({ version }) => version)], [3, [2, 2, 2]])
   await Promise.all(replicas.map((replica) => replica.close()))
 })

@@ -8,8 +8,9 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { voteLockContract } from '../contracts/vote-lock.ts'
-import { failureOf, onOneNode, until } from './cluster.test-support.ts'
+import { failureOf, onOneNode } from './cluster.test-support.ts'
 import { systemVoteLock } from './vote-lock.ts'
 
 const test = suite('vote of a node')
@@ -39,7 +40,7 @@ test(
     const voter = await cluster.open(1)
     const learner = await cluster.open(1, { role: 'learner' })
     await voter.submit.add(5)
-    await until(() => learner.state.value === 5, 'the learner has applied the command')
+    await waitUntil(() => learner.state.value === 5, 'the learner has applied the command')
   }),
 )
 

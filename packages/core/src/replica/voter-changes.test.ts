@@ -2,9 +2,10 @@
 
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { MemoryDisk } from '../in-process/memory-storage.ts'
 import type { Storage } from '../ports/storage.ts'
-import { type Cluster, type CounterReplica, failureOf, onCluster, until } from './cluster.test-support.ts'
+import { type Cluster, type CounterReplica, failureOf, onCluster } from './cluster.test-support.ts'
 import { describeObstacle } from './describe.ts'
 import type { ReplicaOptions } from './options.ts'
 
@@ -72,7 +73,7 @@ test(
       nodeid === 4 ? { role: 'learner' } : {},
     )
     await Promise.all([third.close(), fifth.close()])
-    await until(() => first.status.members.length === 3, 'the others have left')
+    await waitUntil(() => first.status.members.length === 3, 'the others have left')
     for (const [change, code, reason] of [
       [{ remove: [2] }, 'Rejected', /lose its majority.* without node 3/],
       [{ remove: [1, 2, 3] }, 'Rejected', /no voter would be left/],
@@ -122,7 +123,7 @@ test(
       await first.submit.add(1)
       const { storage, release } = heldStorage()
       const second = await cluster.open(2, { voters: [1], storage })
-      await until(() => first.status.members.length === 2, 'node 2 is a member')
+      await waitUntil(() => first.status.members.length === 2, 'node 2 is a member')
       assert.equal((await first.changeVoters({ add: [2], dryRun: true })).waitingFor, [2])
       assert.is(
         await failureOf(first.changeVoters({ add: [2], deadlineMs: 50 })),
@@ -130,7 +131,7 @@ test(
       )
       assert.is(await first.submit.add(1), 2)
       release()
-      await until(() => first.status.upToDate.length === 2, 'node 2 has caught up')
+      await waitUntil(() => first.status.upToDate.length === 2, 'node 2 has caught up')
       await second.submit.add(1)
       assert.equal(first.status.voters, { nodeids: [1], policy: 'majority' })
       await first.changeVoters({ add: [2] })
@@ -148,7 +149,7 @@ test(
       await first.ready()
       const { storage, release } = heldStorage()
       await cluster.open(2, { voters: [1], storage })
-      await until(() => first.status.members.length === 2, 'node 2 is a member')
+      await waitUntil(() => first.status.members.length === 2, 'node 2 is a member')
       const failure = failureOf(first.changeVoters({ add: [2] }))
       await first.submit.add(1)
       await first.close()
@@ -179,7 +180,7 @@ test(
     const waits = { reason: 'no-quorum', missing: [4, 5] }
     const isDecided = () =>
       stale.status.primary || JSON.stringify(stale.status.obstacle) === JSON.stringify(waits)
-    await until(isDecided, 'the three have met')
+    await waitUntil(isDecided, 'the three have met')
     assert.is(stale.status.primary, false)
     await Promise.all([4, 5].map((nodeid) => open(nodeid)))
     assert.is(await stale.read(({ value }) => value), 11)
@@ -193,7 +194,7 @@ test(
     await third.changeVoters({ remove: [3] })
     cluster.network.partition([[1, 2], [3]])
     await first.submit.add(1)
-    await until(() => third.status.obstacle !== null, 'node 3 knows why it waits')
+    await waitUntil(() => third.status.obstacle !== null, 'node 3 knows why it waits')
     assert.not.match(describeObstacle(third.status.obstacle as never), 'force')
     cluster.network.heal()
     await third.ready()
@@ -206,7 +207,7 @@ test(
   'force is refused while the group has a majority without the missing nodes',
   onCluster(async (cluster) => {
     const [first] = await openWith(cluster, [1, 2, 3])
-    await until(() => first.status.upToDate.length === 3, 'all have acked')
+    await waitUntil(() => first.status.upToDate.length === 3, 'all have acked')
     for (const order of [{ voters: [1] }, { missing: [3], voters: [1, 2] }])
       assert.throws(
         () => first.force(order),
@@ -214,7 +215,7 @@ test(
       )
     // A majority that hangs is still in the view.
     first.force({ missing: [2, 3], voters: [1] })
-    await until(() => votersAt(first).length === 1, 'the order is carried out')
+    await waitUntil(() => votersAt(first).length === 1, 'the order is carried out')
   }),
 )
 

@@ -5,11 +5,11 @@ import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { type AddressInfo, connect, Socket } from 'node:net'
 import { PassThrough } from 'node:stream'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { createServer } from 'node:tls'
 import type { Member } from '@quorate/core'
 import { test } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { type Announcement, decodeFrame, type Endpoint, encodeAnnouncement } from '../frames.ts'
 import { Connection } from './connection.ts'
 import { DirectChannel } from './direct-channel.ts'
@@ -23,10 +23,6 @@ test.after.each(() => {
   for (const each of opened) each.close()
   opened = []
 })
-
-async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await sleep(5)
-}
 
 function closed(socket: Socket): Promise<void> {
   socket.on('error', () => {}).resume()
@@ -74,7 +70,7 @@ class Node {
 async function introduce(a: Node, b: Node): Promise<void> {
   a.channel.announced(b.self, b.announcement)
   b.channel.announced(a.self, a.announcement)
-  await until(() => a.connected.includes(b.self.nodeid) && b.connected.includes(a.self.nodeid))
+  await waitUntil(() => a.connected.includes(b.self.nodeid) && b.connected.includes(a.self.nodeid))
 }
 
 /** Returns whether the handshake of a client succeeds. */
@@ -93,7 +89,7 @@ test('messages of any allowed size arrive in both directions, also if one member
       [b, a],
     ] as const) {
       for (const bytes of messages) from.channel.sendTo(to.self, bytes)
-      await until(() => to.received.length === messages.length)
+      await waitUntil(() => to.received.length === messages.length)
       ok(to.received.every(([id, bytes], i) => id === from.self.nodeid && messages[i]?.equals(bytes)))
     }
   }
@@ -106,7 +102,7 @@ test('a connection closes when the peer leaves the view, and late announcements 
   equal(a.connected, [2])
   b.channel.viewChanged([b.self])
   equal(b.connected, [])
-  await until(() => a.connected.length === 0)
+  await waitUntil(() => a.connected.length === 0)
   const keys = new KeyPair()
   b.channel.announced(a.self, { publicKey: keys.publicKey, endpoints: [a.endpoint] })
   const psk = keys.derivePsk(b.announcement.publicKey, '1:7', '2:7') as Buffer
@@ -159,7 +155,7 @@ test('a flood of silent connections is bounded, and displaces no handshake of an
   const order: Socket[] = []
   const flood = Array.from({ length: 100 }, () => connect({ ...b.endpoint, localAddress: '127.0.0.2' }))
   for (const socket of [bystander, ...flood]) void closed(socket).then(() => order.push(socket))
-  await until(() => order.length >= 37)
+  await waitUntil(() => order.length >= 37)
   // The bystander is the oldest connection, so the timeout would close it first.
   ok(order[0] !== bystander)
   await introduce(a, b)
@@ -184,7 +180,7 @@ test('invalid keys and announcements are ignored', async () => {
 
 test('an announcement is repeated while a member has no connection', async () => {
   const node = await Node.open(1)
-  await until(() => node.announcements.length === 2)
+  await waitUntil(() => node.announcements.length === 2)
 })
 
 /** A socket whose peer reads nothing. */
@@ -226,7 +222,7 @@ test('a member stays on the first link if the peer rejects it, because its annou
   const { channel } = await Node.open(1)
   channel.announced(members[1] as Member, { publicKey: new KeyPair().publicKey, endpoints })
   // A link that keeps failing is given up nevertheless.
-  await until(() => dialed.includes(1))
+  await waitUntil(() => dialed.includes(1))
   equal(dialed.slice(0, 4), [0, 0, 0, 0])
 })
 

@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { constants } from 'node:os'
 import { test } from 'uvu'
 import { equal } from 'uvu/assert'
-import { until } from '../../../../test/support/process-state.ts'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { guardProgram } from './guard-program.ts'
 import { type SystemCalls, systemCalls } from './perl.ts'
 
@@ -54,7 +54,7 @@ for (const [cause, activity] of [
     const listRunning = () => started.filter(({ child }) => !child.stdout.closed)
     spawnSync('perl', ['-e', guardProgram(process.pid, systemCalls as SystemCalls)], { input })
     try {
-      await until(() => listRunning().length === 0)
+      await waitUntil(() => listRunning().length === 0)
     } finally {
       for (const { child } of listRunning()) process.kill(-(child.pid as number), 'SIGKILL')
     }

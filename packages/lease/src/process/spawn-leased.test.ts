@@ -8,7 +8,8 @@ import type { Readable, Writable } from 'node:stream'
 import { fileURLToPath } from 'node:url'
 import { test } from 'uvu'
 import { equal, is, ok, throws } from 'uvu/assert'
-import { hasEnded, read, until } from '../../../../test/support/process-state.ts'
+import { hasEnded, read } from '../../../../test/support/process-state.ts'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { guardProgram } from './guard-program.ts'
 import { type LeasedOptions, LeasedProcessError, spawnLeased } from './index.ts'
 import { type SystemCalls, systemCalls } from './perl.ts'
@@ -45,13 +46,13 @@ const guardsOf = ({ pid }: ChildProcess): number[] =>
 for (const way of ['is paused', 'has a blocked event loop'])
   test(`a child ends before its extended lease expires if its parent ${way}`, async () => {
     const { parent, beats } = startParent()
-    await until(() => beats.length > 0)
+    await waitUntil(() => beats.length > 0)
     const first = BigInt((await extend(parent, 3_000)).endNs)
     const { pid, endNs } = await extend(parent, 6_000)
-    await until(() => (beats.at(-1) as bigint) > first)
+    await waitUntil(() => (beats.at(-1) as bigint) > first)
     if (way === 'is paused') parent.kill('SIGSTOP')
     else parent.send('hang')
-    await until(() => hasEnded(pid))
+    await waitUntil(() => hasEnded(pid))
     parent.kill('SIGKILL')
     await once(parent, 'close')
     ok((beats.at(-1) as bigint) < BigInt(endNs), `${beats.at(-1)} < ${endNs}`)
@@ -61,7 +62,7 @@ test('a child ends at once if its parent is killed', async () => {
   const { parent } = startParent()
   const { pid } = await extend(parent, hourMs)
   parent.kill('SIGKILL')
-  await until(() => hasEnded(pid))
+  await waitUntil(() => hasEnded(pid))
 })
 
 for (const signal of ['SIGKILL', 'SIGSTOP'] as const)
@@ -69,14 +70,14 @@ for (const signal of ['SIGKILL', 'SIGSTOP'] as const)
     const { parent } = startParent()
     const { pid } = await extend(parent, hourMs)
     // `guardsOf` finds a guard by its name, which it gets shortly after its start.
-    await until(() => guardsOf(parent).length > 0)
+    await waitUntil(() => guardsOf(parent).length > 0)
     const [first] = guardsOf(parent) as [number]
     process.kill(first, signal)
-    await until(() => guardsOf(parent).some((each) => each !== first))
+    await waitUntil(() => guardsOf(parent).some((each) => each !== first))
     // Once the parent answers, it has also told the new guard about the child.
     await extend(parent, hourMs)
     parent.kill('SIGKILL')
-    await until(() => hasEnded(pid))
+    await waitUntil(() => hasEnded(pid))
     ok(hasEnded(first))
   })
 
@@ -99,7 +100,7 @@ test('a guard that continues after SIGSTOP reads the new leases before it ends a
   const guard = await startGuard(`= -${child.pid} ${randomUUID()} ${first}`)
   guard.kill('SIGSTOP')
   guard.stdin.write('=\n')
-  await until(() => process.hrtime.bigint() > first)
+  await waitUntil(() => process.hrtime.bigint() > first)
   guard.kill('SIGCONT')
   await once(guard.stdout, 'data')
   guard.stdin.end()
@@ -165,7 +166,7 @@ for (const detached of [true, false]) {
     lose()
     // The outer shell obeys SIGTERM.
     equal(await ended, [null, 'SIGTERM'])
-    await until(() => hasEnded(pid))
+    await waitUntil(() => hasEnded(pid))
     is(hasEnded(bystander.pid as number), false)
     bystander.kill()
   })
@@ -178,7 +179,7 @@ for (const detached of [true, false]) {
     const ended = once(child, 'exit')
     is(child.kill(), true)
     equal(await ended, [null, 'SIGTERM'])
-    await until(() => hasEnded(pid))
+    await waitUntil(() => hasEnded(pid))
     is(child.kill(), false)
   })
 }
@@ -188,15 +189,15 @@ test('a lost lease ends a descendant that has another process group and an empty
   const script = `env -i timeout 1000 sh -c 'echo $$; exec sleep 1000'; true`
   const pid = Number(await firstLine(spawnLeased('sh', ['-c', script], { lease })))
   lose()
-  await until(() => hasEnded(pid))
+  await waitUntil(() => hasEnded(pid))
 })
 
 test('the commands of a shell can clean up after the shell has ended', async () => {
   const { lease, lose } = openLease()
   const held: Promise<unknown>[] = []
-  const waitUntil = (ended: Promise<unknown>) => held.push(ended)
+  const hold = (ended: Promise<unknown>) => held.push(ended)
   const job = "trap 'sleep 0.2; echo cleaned; exit' TERM; echo; while :; do sleep 0.01; done"
-  const child = spawnLeased('sh', ['-c', 'sh -c "$0"; true', job], { lease: { ...lease, waitUntil } })
+  const child = spawnLeased('sh', ['-c', 'sh -c "$0"; true', job], { lease: { ...lease, waitUntil: hold } })
   await firstLine(child)
   const cleaned = firstLine(child)
   lose()
@@ -208,7 +209,7 @@ test('the commands of a shell can clean up after the shell has ended', async () 
 test('a zombie in the process group of an ended child does not hold the lease', async () => {
   const { lease, lose } = openLease()
   const held: Promise<unknown>[] = []
-  const waitUntil = (ended: Promise<unknown>) => held.push(ended)
+  const hold = (ended: Promise<unknown>) => held.push(ended)
   // The first fork leaves the group, and ignores SIGTERM. Its child returns to the group and ends there. The first fork
   // never calls wait(2), so this child stays a zombie.
   const script = `my $group = $$; $| = 1;
@@ -218,11 +219,11 @@ test('a zombie in the process group of an ended child does not hold the lease', 
       select undef, undef, undef, 0.2; print "$$\\n";
     }
     sleep 1000`
-  const child = spawnLeased('perl', ['-e', script], { lease: { ...lease, waitUntil } })
+  const child = spawnLeased('perl', ['-e', script], { lease: { ...lease, waitUntil: hold } })
   const pid = Number(await firstLine(child))
   lose()
   await Promise.all(held)
-  await until(() => hasEnded(pid))
+  await waitUntil(() => hasEnded(pid))
 })
 
 test('a child that ignores SIGTERM receives SIGKILL', async () => {

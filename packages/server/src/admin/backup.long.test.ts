@@ -13,6 +13,7 @@ import { writeBackup } from '@quorate/storage'
 import { openBackup } from '@quorate/storage/internal'
 import { suite } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { patientLimits } from '../counter.test-support.ts'
 import { DevGroup } from '../node/dev-group.ts'
 import { defineService } from '../service/define-service.ts'
@@ -90,7 +91,7 @@ test('a reader that pauses delays no command, fills no buffer, and gets the stat
 test('a node that is cut off sends no backup until it has what the others confirmed', async () => {
   group.network.partition([[1, 2], [3]])
   const { replica } = group.node(1)
-  while (!replica.status.primary || replica.status.members.length > 2) await turn()
+  await waitUntil(() => !(!replica.status.primary || replica.status.members.length > 2))
   const confirmed = await replica.submit.revise()
   const edition = editionIn('cut-off', download(3, 'ann'))
   await once(group.node(3).app.server, 'request')

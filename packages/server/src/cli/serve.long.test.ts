@@ -10,6 +10,7 @@ import { QuorateError, type Replica } from '@quorate/core'
 import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { occupyPort } from '../../../../test/support/occupy-port.ts'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { untilEnd } from './serve.ts'
 
 const program = fileURLToPath(new URL('./serve.test-support.ts', import.meta.url))
@@ -58,7 +59,7 @@ test('--dev runs three nodes without Corosync, and answers waiting clients when 
 
   const waits = fetch(`${urls[1]}/queries/counted?holdMs=50000`, { headers })
   // The request has arrived once the node reports it.
-  while (!/quorate_polls 1/.test(await (await fetch(`${urls[1]}/metrics`)).text()));
+  await waitUntil(async () => /quorate_polls 1/.test(await (await fetch(`${urls[1]}/metrics`)).text()))
   const exit = once(child, 'exit')
   child.kill('SIGTERM')
   // A second signal must not interrupt the shutdown: npm, timeout(1) and a terminal may each send one.

@@ -21,6 +21,7 @@ import { equal, is, match, throws, unreachable } from 'uvu/assert'
 import { countPolls } from '../../../../test/support/count-polls.ts'
 import { reloadMap } from '../../../../test/support/node-maps.ts'
 import { certify } from '../../../../test/support/self-signed-certificate.ts'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { allow } from '../adapters/http/access.ts'
 import type { Routes } from '../adapters/http/schemas.ts'
 import { Tls } from '../adapters/tls/files.ts'
@@ -71,11 +72,11 @@ test.after.each(async (context) => {
 /** Sets the deadline of all nodes, and waits until they use it. */
 async function setDeadline(context: Context, deadlineMs: number): Promise<void> {
   await configure(context, { http: { deadlineMs } })
-  while (context.group?.nodes.some(({ service }) => service.limits.deadlineMs !== deadlineMs)) await sleep(5)
+  await waitUntil(() => !context.group?.nodes.some(({ service }) => service.limits.deadlineMs !== deadlineMs))
 }
 
 async function untilPolling({ group }: Context, nodeid: number, count: number): Promise<void> {
-  while (group && (await countPolls(group.node(nodeid))) !== count) await sleep(2)
+  await waitUntil(async () => !group || (await countPolls(group.node(nodeid))) === count)
 }
 
 const add = (url: string, by = 1): Promise<Response> =>
@@ -145,7 +146,7 @@ test('a node whose Corosync is down says so', async (context) => {
   const group = await context.open()
   await setDeadline(context, 200)
   group.network.crashNode(3)
-  while (group.node(3).replica.status.primary) await sleep(1)
+  await waitUntil(() => !group.node(3).replica.status.primary)
   equal(await errorOf(await fetch(`${group.url(3)}/healthz`)), {
     code: 'corosync-down',
     message: 'Corosync is down on this host. Start it: systemctl start corosync',
@@ -166,7 +167,7 @@ test('a command right after the loss of the majority fails within its deadline',
   const group = await context.open()
   await setDeadline(context, 200)
   group.network.partition([[1, 2], [3]])
-  while (group.node(3).replica.status.primary) await sleep(1)
+  await waitUntil(() => !group.node(3).replica.status.primary)
   const { code, outcome } = await errorOf(await add(group.url(3)))
   equal([code, outcome], ['no-quorum', 'unapplied'])
 })
@@ -241,7 +242,7 @@ test("the group uses the leader's settings, and each node its own limits", async
   const group = await context.open()
   const { replica, service } = group.node(2)
   const configured = async (most: number): Promise<void> => {
-    while (replica.state.settings.most !== most) await sleep(5)
+    await waitUntil(() => replica.state.settings.most === most)
   }
   await configured(7)
   is((await add(group.url(3), 8)).status, 507)
@@ -292,7 +293,7 @@ test('over TLS, a long answer is sent in short parts, so that the node does not 
     const [response] = await once(asked, 'response')
     const [{ socket }] = await arrival
     // Wait until the buffers of the connection are full.
-    while (socket.writableLength === 0) await sleep(5)
+    await waitUntil(() => socket.writableLength > 0)
     is(socket.writableLength < 500_000, true)
     equal([(await text(response)).length, response.headers['content-length']], [length, `${length}`])
   } finally {
@@ -385,7 +386,7 @@ test('a node can serve the parts of a combined machine, each with its own state 
   const part = defineService({ machine: counter, setup: counterService.definition.setup })
   const pair = combineServices({ name: 'pair', version: 1, parts: { left: part, right: part } })
   const group = await DevGroup.open(pair, { ...withMaps(context), log: null })
-  while (group.node(2).replica.state.left.settings.most !== 1) await sleep(5)
+  await waitUntil(() => group.node(2).replica.state.left.settings.most === 1)
   const added = (['left', 'right'] as const).map((name) =>
     group
       .node(2)

@@ -20,6 +20,7 @@ import {
   TestFolder,
   words,
 } from '../../../../test/support/ledger.ts'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { openStorage } from '../open-storage.ts'
 import { restore } from './restore.ts'
 
@@ -64,10 +65,6 @@ async function continues(suffix: string, options: GroupOptions, all: readonly st
   })
 }
 
-async function until(holds: () => boolean): Promise<void> {
-  while (!holds()) await new Promise((resolve) => setTimeout(resolve, 20))
-}
-
 const isOfCommand = (word: string): boolean => word !== 'from a timer'
 
 const all = words('a', 20)
@@ -110,8 +107,7 @@ test('a log without a snapshot is restored with its timers', async () => {
   await restored('', '-log')
   await folder.runGroup('-log', {}, async ([first, second]) => {
     equal((await second?.read(applied))?.filter(isOfCommand), all)
-    while (!first?.state.words.includes('from a timer'))
-      await new Promise((resolve) => setTimeout(resolve, 20))
+    await waitUntil(() => first?.state.words.includes('from a timer'))
   })
 })
 
@@ -146,7 +142,7 @@ test('the new group waits for all voters, and reports which ones are missing', a
   const network = new MemoryNetwork({ nodes: [1, 2, 3] })
   const early = await Promise.all([2, 1].map((nodeid) => folder.open(nodeid, network, '-waits', {})))
   const coordinator = early[1] as (typeof early)[0]
-  await until(() => {
+  await waitUntil(() => {
     const { obstacle, members } = coordinator.status
     return members.length === 2 && obstacle?.reason === 'no-quorum' && `${obstacle.missing}` === '3'
   })
@@ -168,7 +164,7 @@ test('a replica of the old group that meets the new group stops, and changes not
   const away = replicas.pop()
   await away?.close()
   const stranger = await open(3, '-small')
-  await until(() => stranger.status.ended !== null)
+  await waitUntil(() => stranger.status.ended !== null)
   match(stranger.status.ended?.message ?? '', 'another group of the same name')
   await note(replicas, 'b', 3)
   equal(await replicas[0]?.read(applied), [...all, ...words('b', 3)])

@@ -1,10 +1,10 @@
 // Which of three nodes performs an attempt.
 
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { JobSpec } from '@quorate/client'
 import { MemoryNetwork, openReplica } from '@quorate/core'
 import { suite } from 'uvu'
 import { equal } from 'uvu/assert'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { type JobsReplica, jobs } from '../machine/machine.ts'
 import { isOpen, type Run, runKey } from '../machine/state.ts'
 import { runJobs } from './runner.ts'
@@ -28,7 +28,7 @@ class Group {
       runJobs(replica, { kinds: ['command'], liveTags: (use) => this.setTags.push(use) })
       this.#replicas.push(replica)
     }
-    await until(() => this.#replica.state.nodes.size === nodes.length)
+    await waitUntil(() => this.#replica.state.nodes.size === nodes.length)
   }
 
   async close(): Promise<void> {
@@ -56,13 +56,9 @@ class Group {
   get = (run: number): Run => this.#replica.state.runs.get(runKey(run)) as Run
 
   async ended(run: number): Promise<Run> {
-    await until(() => !isOpen(this.get(run)))
+    await waitUntil(() => !isOpen(this.get(run)))
     return this.get(run)
   }
-}
-
-async function until(isTrue: () => boolean): Promise<void> {
-  while (!isTrue()) await sleep(5)
 }
 
 const test = suite<{ group: Group }>('placement')
@@ -95,7 +91,7 @@ test('a retry goes to another node, even if it is the turn of the node that has 
   group,
 }) => {
   const run = await group.start({ command: 'false', retries: 1, retryAfter: '2s' })
-  await until(() => group.get(run).failures > 0)
+  await waitUntil(() => group.get(run).failures > 0)
   const { node } = group.get(run)
   for (const _ of nodes.slice(1)) await group.ended(await group.start({ command: 'true' }))
   const retry = await group.ended(run)

@@ -13,6 +13,7 @@ import type { HeldLock } from '@quorate/locks'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
 import { temporaryFolder } from '../../../../scripts/temporary-folder.ts'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { type JobsReplica, jobs, type ReportInput } from '../machine/machine.ts'
 import { outputOf } from '../machine/output.ts'
 import { type Run, runKey } from '../machine/state.ts'
@@ -69,17 +70,9 @@ async function start({ replica }: Context, spec: JobSpec): Promise<number> {
 const find = ({ replica }: Context, id: number): Run => replica.state.runs.get(runKey(id)) as Run
 const printed = (context: Context, id: number): string => outputOf(context.replica.state, find(context, id))
 
-async function until<T>(look: () => T | undefined | false): Promise<T> {
-  for (;;) {
-    const found = look()
-    if (found !== undefined && found !== false) return found
-    await sleep(5)
-  }
-}
-
 /** Waits until a run has ended. */
 async function ended(context: Context, id: number): Promise<Run & { text: string }> {
-  const run = await until(() => find(context, id).endedMs !== null && find(context, id))
+  const run = await waitUntil(() => find(context, id).endedMs !== null && find(context, id))
   return { ...run, text: printed(context, id) }
 }
 
@@ -127,10 +120,10 @@ function hasEnded(pid: string): boolean {
 
 test('stopping a run also ends all processes that it has started', async (context) => {
   const id = await start(context, { command: 'sleep 1000 & echo $!; setsid sleep 1000 & echo $!; wait' })
-  const pids = await until(() => /^(\d+)\n(\d+)\n$/.exec(printed(context, id))?.slice(1))
+  const pids = await waitUntil(() => /^(\d+)\n(\d+)\n$/.exec(printed(context, id))?.slice(1))
   await context.replica.submit.stopRun({ run: id, by: 'ann' })
   is((await ended(context, id)).status, 'stopped')
-  await until(() => pids.every(hasEnded))
+  await waitUntil(() => pids.every(hasEnded))
 })
 
 test('a run ends when its time is over', async (context) => {
@@ -142,7 +135,7 @@ test('a command that was ended early has not succeeded, even if its exit code is
   const command = 'trap "exit 0" TERM; echo begun; while :; do sleep 0.01; done'
   is((await runOnce(context, { command, timeout: '1s' })).status, 'timed-out')
   const id = await start(context, { command, lock: 'disk', whenLost: 'fail' })
-  await until(() => printed(context, id) === 'begun\n')
+  await waitUntil(() => printed(context, id) === 'begun\n')
   context.locks.get('disk')?.abort(new Error('The lock is lost'))
   is((await ended(context, id)).status, 'lost')
 })
@@ -157,7 +150,7 @@ test('a run is repeated if the helper process that started its command is killed
 test('a run that loses its lock ends, and counts as lost', async (context) => {
   const command = 'echo $QUORATE_LOCK_TOKEN; sleep 1000'
   const id = await start(context, { command, lock: 'disk', whenLost: 'fail' })
-  await until(() => printed(context, id) === '7\n')
+  await waitUntil(() => printed(context, id) === '7\n')
   context.locks.get('disk')?.abort(new Error('The lock is lost'))
   const { status, message } = await ended(context, id)
   equal([status, message, context.locks.size], ['lost', 'The lock is lost', 0])
@@ -169,7 +162,7 @@ test('a run is repeated if its node is cut off while it waits for a lock', async
     cutOff = reject
   })
   const id = await start(context, { command: 'true', lock: 'disk', whenLost: 'fail' })
-  await until(() => context.locks.has('disk'))
+  await waitUntil(() => context.locks.has('disk'))
   context.lockFreed = Promise.resolve()
   cutOff(new Error('This node was cut off'))
   const { status, attempt } = await ended(context, id)
@@ -185,7 +178,7 @@ test('an endless output is reported in small parts, with pauses between them', a
     // Omitted characters move the start beyond the last end.
     (end, before) => sizes.push(end - Math.max(before, find(context, id).output.start)),
   )
-  await until(() => sizes.length > 3)
+  await waitUntil(() => sizes.length > 3)
   const tookMs = performance.now() - begunAtMs
   stop()
   await context.replica.submit.stopRun({ run: id, by: 'ann' })
@@ -203,7 +196,7 @@ test('closing an output returns its unreported text, and sends no empty report',
   const reports = new Reports({ submit: { report } } as never)
   const output = reports.open({ run: 1, token: 1 })
   output.add('reported')
-  await until(() => sent.length === 1)
+  await waitUntil(() => sent.length === 1)
   output.add('returned')
   is((await reports.close(output)).text, 'returned')
   // Longer than the time between two reports.
@@ -220,7 +213,7 @@ test('in an outage, the result of an attempt does not wait until its output is r
   const reports = new Reports({ submit: { report } } as never)
   const output = reports.open({ run: 1, token: 1 })
   output.add('reported')
-  await until(() => isSent)
+  await waitUntil(() => isSent)
   output.add('returned')
   // Less than the time after which an attempt loses its lease.
   is((await Promise.race([reports.close(output), sleep(4_000)]))?.text, 'returned')
@@ -412,7 +405,7 @@ test('an application performs a run', async (context) => {
   const id = await start(context, { handler: 'mail', input: { to: 'ann' } })
   is(find(context, id).status, 'waiting')
   const { given, disconnect } = connect(context)
-  const { run, token, input } = await until(() => given[0])
+  const { run, token, input } = await waitUntil(() => given[0])
   equal([run, input], [id, { to: 'ann' }])
   is(await context.applications.renew(claim(id, token - 1)), null)
   const lease = await context.applications.renew(claim(id, token))
@@ -437,14 +430,14 @@ test('requests, commands and handlers receive the same alert, without control ch
   const { body } = await withServer(200, async (url) => {
     await put('by-request', { ...alert, request: { url } })
     await replica.submit.run({ name: 'a/b', by: 'ann' })
-    const { token } = await until(() => given[0])
+    const { token } = await waitUntil(() => given[0])
     await context.applications.renew(claim(run, token))
     // The message is cut after 1,000 code units, within its last character.
     const message = `${'\0'.repeat(992)}"Full"!😀`
     context.applications.end(claim(run, token), { ok: false, message, output: '\x1b[31mred\x1b[0m\0 é\r\n' })
-    const handled = await until(() => given[1])
+    const handled = await waitUntil(() => given[1])
     context.applications.end(claim(handled.run, handled.token), { ok: true })
-    await until(() => replica.state.lastRun === run + 3 && replica.state.openRuns === 0)
+    await waitUntil(() => replica.state.lastRun === run + 3 && replica.state.openRuns === 0)
   })
   disconnect()
   const [host, output, link] = [hostname(), 'red é\n', `https://proxy.example/quorate/#/jobs/a%2Fb/${run}`]
@@ -468,10 +461,10 @@ test('requests, commands and handlers receive the same alert, without control ch
 test('an application is asked to stop, and its last output is kept', async (context) => {
   const { given, stopped, disconnect } = connect(context)
   const id = await start(context, { handler: 'mail' })
-  const { token } = await until(() => given[0])
+  const { token } = await waitUntil(() => given[0])
   await context.applications.renew(claim(id, token))
   await context.replica.submit.stopRun({ run: id, by: 'ann' })
-  await until(() => stopped.includes(id))
+  await waitUntil(() => stopped.includes(id))
   is((await context.applications.renew(claim(id, token)))?.isStopped, true)
   context.applications.end(claim(id, token), { ok: false, output: 'cleaned up' })
   const { status, text } = await ended(context, id)
@@ -482,7 +475,7 @@ test('an application is asked to stop, and its last output is kept', async (cont
 test('the run of a silent application is lost', async (context) => {
   const { given, disconnect } = connect(context)
   const id = await start(context, { handler: 'mail', whenLost: 'fail' })
-  const { token } = await until(() => given[0])
+  const { token } = await waitUntil(() => given[0])
   await context.applications.renew(claim(id, token))
   const { status, message } = await ended(context, id)
   equal([status, message], ['lost', 'The application that performed the run does not respond'])
@@ -493,7 +486,7 @@ test('a run that an application never began goes to another application, even wi
   const [silent, other] = [connect(context), connect(context)]
   // The timeout expires before the lease of the silent application. The run must not count as timed out.
   const id = await start(context, { handler: 'mail', whenLost: 'fail', timeout: '1s' })
-  const { token } = await until(() => other.given[0])
+  const { token } = await waitUntil(() => other.given[0])
   equal([silent.given.length, find(context, id).attempt], [1, 2])
   context.applications.end(claim(id, token), { ok: true })
   is((await ended(context, id)).status, 'succeeded')
@@ -504,7 +497,7 @@ test('a run that an application never began goes to another application, even wi
 test('if a handler ignores the timeout, its run ends when the lease of its application expires', async (context) => {
   const { given, disconnect } = connect(context)
   const id = await start(context, { handler: 'mail', timeout: '300ms' })
-  const { token } = await until(() => given[0])
+  const { token } = await waitUntil(() => given[0])
   const askedMs = performance.now()
   const lease = await context.applications.renew(claim(id, token))
   const leaseEndMs = askedMs + (lease?.leaseMs as number)
@@ -519,12 +512,12 @@ test('if a handler ignores the timeout, its run ends when the lease of its appli
 test('a run is replaced only after the lease of its silent application has ended', async (context) => {
   const { given, disconnect } = connect(context)
   const id = await start(context, { handler: 'mail', overlap: 'replace' })
-  const { job, token } = await until(() => given[0])
+  const { job, token } = await waitUntil(() => given[0])
   const askedMs = performance.now()
   const lease = await context.applications.renew(claim(id, token))
   const leaseEndMs = askedMs + (lease?.leaseMs as number)
   await context.replica.submit.run({ name: job, by: 'ann' })
-  const next = await until(() => given[1])
+  const next = await waitUntil(() => given[1])
   const begunMs = performance.now()
   context.applications.end(claim(next.run, next.token), { ok: true })
   await ended(context, next.run)
@@ -560,7 +553,7 @@ test('an application keeps its run if the group is slow to confirm the start', a
 test('a run that loses its lock counts as lost, even if it ends after its timeout', async (context) => {
   const { given, disconnect } = connect(context)
   const id = await start(context, { handler: 'mail', lock: 'disk', timeout: '1s', whenLost: 'fail' })
-  const { token } = await until(() => given[0])
+  const { token } = await waitUntil(() => given[0])
   await context.applications.renew(claim(id, token))
   context.locks.get('disk')?.abort(new Error('The lock is lost'))
   await sleep(1_000)
@@ -576,13 +569,13 @@ test('a run is not lost if its application leaves before the run begins', async 
     unlock = resolve
   })
   const id = await start(context, { handler: 'mail', lock: 'mail', whenLost: 'fail' })
-  await until(() => context.locks.has('mail'))
+  await waitUntil(() => context.locks.has('mail'))
   disconnect()
   unlock()
-  await until(() => find(context, id).attempt === 2 || find(context, id).endedMs !== null)
+  await waitUntil(() => find(context, id).attempt === 2 || find(context, id).endedMs !== null)
   is(find(context, id).endedMs, null)
   const { given, disconnect: leave } = connect(context)
-  const { token } = await until(() => given[0])
+  const { token } = await waitUntil(() => given[0])
   context.applications.end(claim(id, token), { ok: true })
   is((await ended(context, id)).status, 'succeeded')
   leave()

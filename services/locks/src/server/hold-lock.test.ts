@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { equal, is, match, ok } from 'uvu/assert'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { type HeldLock, lockHolder } from './hold-lock.ts'
 import { type Context, nodesSuite } from './service.test-support.ts'
 
@@ -20,7 +21,7 @@ const holdBriefly = ({ nodes }: Context, lock: string): Promise<HeldLock> =>
 test('a released lock goes to the next node, with a higher token', async (context) => {
   const first = await hold(context, 1, 'a')
   const second = hold(context, 2, 'a')
-  while (context.nodes.replica(1).state.waiting === 0) await sleep(2)
+  await waitUntil(() => context.nodes.replica(1).state.waiting > 0)
   is(first.signal.aborted, false)
   first.release()
   const { token, release } = await second
@@ -32,7 +33,7 @@ test('a released lock goes to the next node, with a higher token', async (contex
 test('a lock is renewed while it is held', async (context) => {
   const { signal, expiresAtNs, release } = await holdBriefly(context, 'b')
   const end = expiresAtNs()
-  while (process.hrtime.bigint() < end) await sleep(20)
+  await waitUntil(() => process.hrtime.bigint() >= end)
   is(signal.aborted, false)
   release()
 })
@@ -40,7 +41,7 @@ test('a lock is renewed while it is held', async (context) => {
 test('a holder is notified if an operator takes its lock away', async (context) => {
   const { signal } = await hold(context, 1, 'c')
   await context.nodes.replica(2).submit.forceRelease({ lock: 'c', by: 'ann' })
-  while (!signal.aborted) await sleep(2)
+  await waitUntil(() => signal.aborted)
   match(signal.reason.message, "'c' was taken away")
 })
 
@@ -49,10 +50,10 @@ test('a request leaves the queue when its signal fires', async (context) => {
   const controller = new AbortController()
   const waiting = hold(context, 2, 'd', controller.signal).catch((error) => error)
   const { replica } = context.nodes.node(1)
-  while (replica.state.waiting === 0) await sleep(2)
+  await waitUntil(() => replica.state.waiting > 0)
   controller.abort('stop')
   is(await waiting, 'stop')
-  while (replica.state.waiting > 0) await sleep(2)
+  await waitUntil(() => replica.state.waiting === 0)
   held.release()
 })
 
@@ -78,7 +79,7 @@ for (const [what, isApplied] of [
       keepAlive: () => Promise.reject(new Error('no majority')),
       acquire: async (input: Parameters<typeof acquire>[0]) => {
         if (isApplied) await acquire(input)
-        while (replica.state.sessions.has(input.session)) await sleep(2)
+        await waitUntil(() => !replica.state.sessions.has(input.session))
         if (!isApplied) await acquire(input)
       },
     }
@@ -122,7 +123,7 @@ test('a node that is cut off loses its lock before another node gets it', async 
   const { release } = await next
   ok(held.expiresAtNs() < process.hrtime.bigint())
   // All nodes share this process. If it is busy, the signal fires late.
-  while (!held.signal.aborted) await sleep(2)
+  await waitUntil(() => held.signal.aborted)
   release()
   network.heal()
 })
@@ -144,7 +145,7 @@ test('a lock survives failed renewals, and slow ones', async ({ nodes }) => {
       subscribe: () => () => {},
     }
     const { signal, release } = await lockHolder(disturbed as never, 15_000)(lock, 'test', never)
-    while (count < 3 && !signal.aborted) await sleep(20)
+    await waitUntil(() => count >= 3 || signal.aborted)
     const isHeld = !signal.aborted
     release()
     return isHeld

@@ -1,10 +1,10 @@
 // Three nodes of the service in this process, and helpers to send requests to them.
 
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { MemoryNetwork } from '@quorate/core'
 import { DevGroup, type DevOptions, type OpenNode } from '@quorate/server'
 import { suite, type Test } from 'uvu'
 import { countPolls } from '../../../../test/support/count-polls.ts'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
 import type { LockReplica, locks } from '../machine/machine.ts'
 import { lockService } from './service.ts'
 
@@ -123,7 +123,7 @@ export class Nodes {
 
   /** Resolves when a node holds exactly `polls` long polls open. Default: one long poll, on node 1. */
   async untilPolling({ polls = 1, node = 1 } = {}): Promise<void> {
-    while ((await this.polling(node)) !== polls) await sleep(2)
+    await waitUntil(async () => (await this.polling(node)) === polls)
   }
 
   close(): Promise<void> {

@@ -8,7 +8,8 @@ import { defineStatelessService, findCa } from '@quorate/server/internal'
 import { test } from 'uvu'
 import { equal, is, match, not, throws } from 'uvu/assert'
 import { temporaryFolder } from '../../../../scripts/temporary-folder.ts'
-import { finish, until } from '../program.test-support.ts'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
+import { finish } from '../program.test-support.ts'
 import { service } from '../serve.ts'
 import { findClusterId, formatFirstConf, hostPaths } from './conf.ts'
 import { createToken, locateInvitation, proveToken, seal, sha256, unseal } from './invitation.ts'
@@ -179,7 +180,7 @@ test('only nodes get the roster, and a joining host trusts only the authority th
   await using node = await open()
   const port = Number(new URL(await node.listen(0, '127.0.0.1')).port)
   await node.service.identities.addToken('ann', 'secret', { role: 'operator' })
-  await until(
+  await waitUntil(
     async () =>
       (await finish('tls', 'enable', '--url', `http://127.0.0.1:${port}`, '--token', 'secret')).code === 0,
   )
@@ -190,7 +191,7 @@ test('only nodes get the roster, and a joining host trusts only the authority th
       ['127.0.0.1'],
       new AbortController().signal,
     )
-  await until(async () => (await ask(derivePeerToken(key))).length === 1)
+  await waitUntil(async () => (await ask(derivePeerToken(key))).length === 1)
   for (const token of ['secret', derivePeerToken('other')])
     match(`${await ask(token).catch(String)}`, /Only nodes of the cluster/)
   const url = new URL(`https://127.0.0.1:${port}`)

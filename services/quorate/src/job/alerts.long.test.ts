@@ -8,7 +8,8 @@ import { hostname } from 'node:os'
 import { json } from 'node:stream/consumers'
 import { test } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
-import { finish, start, until, urlsOf } from '../program.test-support.ts'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
+import { finish, start, urlsOf } from '../program.test-support.ts'
 import { openJobNodes } from './nodes.test-support.ts'
 
 test('the alert of the README arrives although the webhook answers 503 once', async () => {
@@ -30,7 +31,7 @@ test('the alert of the README arrives although the webhook answers 503 once', as
     is(await start(['job', 'apply', '-', '--yes'], { input }).code, 0)
     is((await finish('job', 'run', 'reports/daily', '--wait')).code, 1)
     const { replica } = nodes.node(1)
-    await until(() => replica.state.jobs.lastRun === 2 && replica.state.jobs.openRuns === 0)
+    await waitUntil(() => replica.state.jobs.lastRun === 2 && replica.state.jobs.openRuns === 0)
     const [failed, alert] = [...replica.state.jobs.runs].map(([, run]) => run)
     equal([alert?.status, texts.length], ['succeeded', 2])
     const text = texts[1] as string

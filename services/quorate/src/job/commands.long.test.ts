@@ -3,7 +3,8 @@
 import { text } from 'node:stream/consumers'
 import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
-import { finish, type Nodes, openTerminal, start, token, until } from '../program.test-support.ts'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
+import { finish, type Nodes, openTerminal, start, token } from '../program.test-support.ts'
 import { openJobNodes } from './nodes.test-support.ts'
 
 const test = suite<{ nodes: Nodes }>('quorate job')
@@ -91,7 +92,7 @@ test('a warning is printed at once if no node can run a job', async () => {
   equal([code, problems.length], [0, 1])
   match(problems[0] ?? '', /^No node can run 'foreign' at present.*job-users/)
   const run = start(['job', 'run', 'foreign', '--wait'])
-  await until(() => run.problems.length > 1)
+  await waitUntil(() => run.problems.length > 1)
   match(run.problems[0] ?? '', /^Run \d+: waiting\. Starts as soon as .* command, user daemon$/)
   match(run.problems[1] ?? '', /job-users/)
   equal((await finish('job', 'logs', 'foreign')).problems, ["No run of 'foreign' has started"])
@@ -102,9 +103,9 @@ test('a warning is printed at once if no node can run a job', async () => {
 test('logs --follow prints the output of a run until the run is stopped', async () => {
   await done('add', 'lasts', '--', 'echo begun; sleep 1000')
   await done('run', 'lasts')
-  await until(async () => (await objects('show', 'lasts'))[0].last.output.end > 0)
+  await waitUntil(async () => (await objects('show', 'lasts'))[0].last.output.end > 0)
   const logs = start(['job', 'logs', 'lasts', '-f'])
-  await until(() => logs.out.length === 1)
+  await waitUntil(() => logs.out.length === 1)
   is(await done('logs', 'lasts'), 'begun')
   is(await done('stop', 'lasts'), 'lasts: stopped')
   equal([await logs.code, logs.out], [0, ['begun']])

@@ -6,7 +6,8 @@ import { text } from 'node:stream/consumers'
 import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { temporaryFolder } from '../../../../scripts/temporary-folder.ts'
-import { finish, type Nodes, openTerminal, start, until } from '../program.test-support.ts'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
+import { finish, type Nodes, openTerminal, start } from '../program.test-support.ts'
 import { openJobNodes } from './nodes.test-support.ts'
 import { readJobs } from './yaml.ts'
 
@@ -231,7 +232,7 @@ cause-late: { command: a, after: cause, on: overdue }`
   match((await apply(file, '--yes')).problems, /'cause-late' .* 'cause' has no overdueAfter/)
   match((await finish('job', 'delete', 'cause')).problems.join(), /'cause-next' .* there is no job 'cause'/)
   match((await finish('job', 'ls', 'cause-next')).out.join(), "but there is no job 'cause'")
-  await until(async () => (await finish('status')).out.join().includes("'cause-next' never starts"))
+  await waitUntil(async () => (await finish('status')).out.join().includes("'cause-next' never starts"))
 })
 
 test('import reads the files of a directory that cron reads', async () => {

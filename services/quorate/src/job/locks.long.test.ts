@@ -10,7 +10,8 @@ import { lockHolder } from '@quorate/locks'
 import { DevGroup } from '@quorate/server'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
-import { type Nodes, until } from '../program.test-support.ts'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
+import type { Nodes } from '../program.test-support.ts'
 import { createService } from '../serve.ts'
 
 interface Context {
@@ -26,7 +27,7 @@ test.before(async (context) => {
     log: null,
     limits: { deadlineMs: 60_000 },
   })
-  await until(() => stateOf(context).jobs.nodes.size === 3)
+  await waitUntil(() => stateOf(context).jobs.nodes.size === 3)
 })
 test.after(async ({ nodes, folder }) => {
   await nodes.close()
@@ -46,7 +47,7 @@ async function start(context: Context, spec: JobSpec): Promise<number> {
 }
 
 async function ended(context: Context, id: number): Promise<Run> {
-  await until(() => find(context, id).endedMs !== null)
+  await waitUntil(() => find(context, id).endedMs !== null)
   return find(context, id)
 }
 
@@ -54,7 +55,7 @@ const hold = ({ nodes }: Context, lock: string): Promise<HeldLock> =>
   lockHolder(nodes.node(1).replica.part('locks'), 300_000)(lock, 'test', new AbortController().signal)
 
 const untilWaiting = (context: Context, count: number) =>
-  until(() => stateOf(context).locks.waiting === count)
+  waitUntil(() => stateOf(context).locks.waiting === count)
 
 test('runs that wait for their locks take no place, and use up no attempts', async (context) => {
   const locks = ['a', 'a', 'a', 'b', 'c', 'd', 'e']
@@ -91,7 +92,7 @@ test('a run does not hold its lock while it waits for a place', async (context) 
   const file = join(context.folder, 'end')
   for (const _ of context.nodes.nodes) {
     const other = await start(context, { command: `until test -e ${file}; do sleep 0.02; done` })
-    await until(() => find(context, other).status === 'running')
+    await waitUntil(() => find(context, other).status === 'running')
   }
   first.release()
   const { release } = await hold(context, 'full')

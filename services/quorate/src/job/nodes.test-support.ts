@@ -1,4 +1,5 @@
-import { type Nodes, openNodes, token, until, urlsOf } from '../program.test-support.ts'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
+import { type Nodes, openNodes, token, urlsOf } from '../program.test-support.ts'
 
 /** Opens nodes that run jobs, and sets the environment variables with which `quorate` reaches them. */
 export async function openJobNodes(): Promise<Nodes> {
@@ -6,7 +7,7 @@ export async function openJobNodes(): Promise<Nodes> {
   process.env['QUORATE_URL'] = urlsOf(nodes).join(' ')
   process.env['QUORATE_TOKEN'] = token
   const { replica } = nodes.node(1)
-  await until(
+  await waitUntil(
     () => [...replica.state.jobs.nodes].filter(([, { labels }]) => labels.includes('command')).length === 3,
   )
   return nodes

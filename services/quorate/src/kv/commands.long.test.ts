@@ -3,7 +3,8 @@
 import { randomBytes } from 'node:crypto'
 import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
-import { finish, type Nodes, openNodes, start, until, urlsOf } from '../program.test-support.ts'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
+import { finish, type Nodes, openNodes, start, urlsOf } from '../program.test-support.ts'
 
 const test = suite<{ nodes: Nodes }>('quorate kv')
 
@@ -152,17 +153,17 @@ test('a file with a wrong line changes nothing', async () => {
 
 test('a key with a time to live expires', async () => {
   await done('put', 'short', 'x', '--ttl', '0.05')
-  await until(async () => (await finish('kv', 'get', 'short')).code === 3)
+  await waitUntil(async () => (await finish('kv', 'get', 'short')).code === 3)
 })
 
 test('watch prints keys and their changes', async () => {
   await done('put', 'watched/a', '1')
   const watch = start(['kv', 'watch', 'watched/'])
-  await until(() => watch.out.length === 1)
+  await waitUntil(() => watch.out.length === 1)
   await done('put', 'watched/a', 'two\nlines')
-  await until(() => watch.out.length === 2)
+  await waitUntil(() => watch.out.length === 2)
   await done('delete', 'watched/a')
-  await until(() => watch.out.length === 3)
+  await waitUntil(() => watch.out.length === 3)
   watch.interrupt()
   equal(
     [await watch.code, watch.out],

@@ -7,7 +7,7 @@ import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { temporaryFolder } from '../../../../scripts/temporary-folder.ts'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
-import { type Nodes, openNodes, start, timeouts, token, until } from '../program.test-support.ts'
+import { type Nodes, openNodes, start, timeouts, token } from '../program.test-support.ts'
 
 const test = suite<{ nodes: Nodes; client: StoreClient }>('quorate kv follow')
 
@@ -34,24 +34,26 @@ test('the command sees whole transactions, and the files survive the absence of 
   const runs = (): string[] => (existsSync(log) ? readFileSync(log, 'utf8').split('\n').slice(0, -1) : [])
   await putAll(client, { 'site/a': '1', 'site/b': '1', 'site/../out': 'x' })
   const first = follow()
-  await until(() => runs().length === 1)
+  await waitUntil(() => runs().length === 1)
   await putAll(client, { 'site/a': '2', 'site/b': '2', 'site/fail': '' })
-  await until(() => first.problems.some((line) => line.startsWith('The command has failed (exit code 1)')))
+  await waitUntil(() =>
+    first.problems.some((line) => line.startsWith('The command has failed (exit code 1)')),
+  )
   is(first.problems.filter((line) => line.startsWith("'site/../out' gets no file")).length, 1)
   await nodes.crash(1)
   await client.delete('site/fail')
   await nodes.restart(1)
-  await until(() => runs().length === 2)
+  await waitUntil(() => runs().length === 2)
   first.interrupt()
   is(await first.code, 130)
 
   await nodes.crash(1)
   await client.delete('site/b')
   const second = follow()
-  await until(() => second.problems.some((line) => line.includes('The files stay')))
+  await waitUntil(() => second.problems.some((line) => line.includes('The files stay')))
   is(readFileSync(join(files, 'b'), 'utf8'), '2')
   await nodes.restart(1)
-  await until(() => runs().length === 3)
+  await waitUntil(() => runs().length === 3)
   second.interrupt()
   equal([await second.code, runs()], [130, ['11', '22', '2']])
 })
@@ -67,7 +69,7 @@ test('a command that fails or hangs is reported, and runs again without a furthe
   await client.put('retry/a', '1')
   const options = ['--to', join(folder, 'files'), '--exec', exec, '--exec-timeout', '6s']
   const running = start(['kv', 'follow', 'retry/', ...options, '--url', nodes.url(2)])
-  await until(() => existsSync(join(folder, 'done')))
+  await waitUntil(() => existsSync(join(folder, 'done')))
   running.interrupt()
   is(await running.code, 130)
   match(running.problems.join('\n'), /exit code 3.*Waiting for the command.*killed after 6 s/s)

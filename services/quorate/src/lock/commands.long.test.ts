@@ -8,7 +8,8 @@ import { LockClient, type Session } from '@quorate/client'
 import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { Relay } from '../../../../test/support/relay.ts'
-import { finish, type Nodes, openNodes, start, timeouts, until, urlsOf } from '../program.test-support.ts'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
+import { finish, type Nodes, openNodes, start, timeouts, urlsOf } from '../program.test-support.ts'
 
 interface Context {
   nodes: Nodes
@@ -75,7 +76,7 @@ test('run reports why it could not run the command', async (context) => {
   const folder = await finish('lock', 'run', 'x', '--', '/')
   equal([folder.code, folder.problems], [126, ['quorate: Cannot execute /: EACCES']])
   const waiting = start(['lock', 'run', 'taken', ...lasting, '--', 'true'])
-  while ((await context.client.get('taken')).waiting === 0);
+  await waitUntil(async () => (await context.client.get('taken')).waiting > 0)
   const asking = start(['lock', 'run', '--url', 'http://127.0.0.1:1', 'x', '--', 'true'])
   for (const each of [waiting, asking]) {
     each.interrupt()
@@ -88,7 +89,7 @@ test('others see the host and the name of the program that holds a lock, but not
   rmSync(file, { force: true })
   const script = `echo > ${file}; sleep 60; : secret`
   const holder = start(['lock', 'run', 'seen', ...lasting, '--', 'sh', '-c', script])
-  await until(() => read(file) !== '')
+  await waitUntil(() => read(file) !== '')
   const who = `sh on ${hostname()} (pid ${process.pid})`
   const late = await finish('lock', 'run', 'seen', '--timeout', '0', '--', 'true')
   match(late.problems[0] ?? '', `: held by ${who}`)
@@ -105,12 +106,12 @@ test('run keeps waiting while no node answers', async (context) => {
   const times = ['--ttl', '11', '--grace', '1']
   const run = () => start(['lock', 'run', '--url', relay.url, 'away', ...times, '--', 'sh', '-c', 'exit 7'])
   const [running, interrupted] = [run(), run()]
-  while ((await context.client.get('away')).waiting < 2);
+  await waitUntil(async () => (await context.client.get('away')).waiting >= 2)
   relay.hang()
   interrupted.interrupt()
   equal([await interrupted.code, interrupted.problems], [128 + 2, []])
   const problems = (): string[] => running.problems.filter((line) => !line.startsWith('quorate: Waiting for'))
-  await until(() => problems().length > 0)
+  await waitUntil(() => problems().length > 0)
   match(problems()[0] ?? '', /^quorate: Lost the place in the queue for 'away'/)
   const { state, submit } = context.nodes.node(1).replica.part('locks')
   // With this limit, no new session can open until the old ones have expired. `run` must try until then.
@@ -128,7 +129,7 @@ test('run keeps waiting if too many others wait', async ({ nodes, urls, client, 
   const { state, submit } = nodes.node(1).replica.part('locks')
   const taken = await session.acquire('full')
   const first = session.acquire('full')
-  await until(async () => (await client.get('full')).waiting === 1)
+  await waitUntil(async () => (await client.get('full')).waiting === 1)
   await submit.configure({ ...state.config, waitersPerLockMax: 1 })
   const running = start([
     'lock',
@@ -142,7 +143,7 @@ test('run keeps waiting if too many others wait', async ({ nodes, urls, client, 
     '-c',
     'exit 7',
   ])
-  await until(() => running.problems.length === 1)
+  await waitUntil(() => running.problems.length === 1)
   await taken.release()
   await (await first).release()
   await submit.configure(state.config)
@@ -156,12 +157,12 @@ for (const isStdinTerminal of [false, true])
     const script = `sh -c '${deaf}'; true`
     const args = ['lock', 'run', 'lost', ...lasting, '--grace', '0.1', '--', 'sh', '-c', script]
     const running = start(args, { isStdinTerminal })
-    await until(() => read(file) !== '')
+    await waitUntil(() => read(file) !== '')
     equal((await finish('lock', 'release', 'lost', '--force')).out, ['lost: taken from 1 holder'])
     is(await running.code, 123)
     match(running.problems[0] ?? '', /^quorate: The lock 'lost' is lost, .* operator/)
     // A process that has ended stays a zombie until its parent collects its exit code.
-    await until(() => /^$|\) Z /.test(read(`/proc/${read(file).trim()}/stat`)))
+    await waitUntil(() => /^$|\) Z /.test(read(`/proc/${read(file).trim()}/stat`)))
   })
 
 for (const isStdinTerminal of [false, true])
@@ -170,7 +171,7 @@ for (const isStdinTerminal of [false, true])
     const script = `echo $$ > ${file}; exec sleep 60`
     const args = ['lock', 'run', 'foreign', ...lasting, '--grace', '30', '--', 'sh', '-c', script]
     const running = start(args, { isStdinTerminal })
-    await until(() => read(file).endsWith('\n'))
+    await waitUntil(() => read(file).endsWith('\n'))
     const pid = Number(read(file))
     // Simulates a command under sudo: only root may signal it.
     const { kill } = process
@@ -215,9 +216,9 @@ test('ls, show and watch print who holds what', async (context) => {
   ])
   is(JSON.parse((await finish('lock', 'show', 'listed', '--json')).out[0] ?? '').holders[0].value, 'host3')
   const watch = start(['lock', 'watch', 'listed'])
-  await until(() => watch.out.length === 1)
+  await waitUntil(() => watch.out.length === 1)
   await lock.release()
-  await until(() => watch.out.length === 2)
+  await waitUntil(() => watch.out.length === 2)
   watch.interrupt()
   equal([await watch.code, watch.out], [128 + 2, [line, 'listed: free']])
 })
@@ -251,12 +252,12 @@ test('control characters in names do not reach the terminal', async (context) =>
 
 test('`lock elect` leads until it is interrupted, and observers see the change', async () => {
   const observer = start(['lock', 'elect', 'chief'])
-  await until(() => observer.out.length === 1)
+  await waitUntil(() => observer.out.length === 1)
   const leader = start(['lock', 'elect', 'chief', 'host3'])
-  await until(() => observer.out.length === 2)
+  await waitUntil(() => observer.out.length === 2)
   leader.interrupt()
   is(await leader.code, 128 + 2)
-  await until(() => observer.out.length === 3)
+  await waitUntil(() => observer.out.length === 3)
   observer.interrupt()
   is(await observer.code, 128 + 2)
   match(observer.out.join('\n'), /^no leader\nleader: \S+ \(token \d+\): host3\nno leader$/)
@@ -265,7 +266,7 @@ test('`lock elect` leads until it is interrupted, and observers see the change',
 test('observers see a leader without a value', async ({ session }) => {
   await using lock = await session.acquire('nameless')
   const observer = start(['lock', 'elect', 'nameless'])
-  await until(() => observer.out.length === 1)
+  await waitUntil(() => observer.out.length === 1)
   observer.interrupt()
   await observer.code
   equal(observer.out, [`leader: ${session.id} (token ${lock.token})`])

@@ -8,7 +8,8 @@ import { fileURLToPath } from 'node:url'
 import { suite } from 'uvu'
 import { is } from 'uvu/assert'
 import { temporaryFolder } from '../../../../scripts/temporary-folder.ts'
-import { type Nodes, openNodes, until, urlsOf } from '../program.test-support.ts'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
+import { type Nodes, openNodes, urlsOf } from '../program.test-support.ts'
 
 const test = suite<{ nodes: Nodes }>('quorate lock run, when its terminal closes')
 
@@ -58,13 +59,13 @@ async function survives(line: string): Promise<boolean> {
   })
   const run = `lock run ${folder} --ttl 60 -- sh ${folder}/work`
   terminal.stdin.write(`${line.replace('RUN', run).replace('LOG', `${folder}/log`)}\n`)
-  await until(() => existsSync(pids))
+  await waitUntil(() => existsSync(pids))
   // The terminal closes with this process. The kernel sends SIGHUP to bash, which sends it to its jobs.
   terminal.kill('SIGKILL')
   await once(terminal, 'exit')
-  await until(() => hasEnded(readFileSync(`${folder}/shell`, 'utf8').trim()))
+  await waitUntil(() => hasEnded(readFileSync(`${folder}/shell`, 'utf8').trim()))
   writeFileSync(go, '')
-  await until(() => readFileSync(pids, 'utf8').trim().split(' ').every(hasEnded))
+  await waitUntil(() => readFileSync(pids, 'utf8').trim().split(' ').every(hasEnded))
   return existsSync(done)
 }
 

@@ -12,6 +12,7 @@ import { sameSignalMs } from '@quorate/server/command-line'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
 import { Relay } from '../../../../test/support/relay.ts'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { type Nodes, openNodes, timeouts, urlsOf } from '../program.test-support.ts'
 
 interface Context {
@@ -64,7 +65,7 @@ test('a lost lock also ends the command of a nested `quorate lock run`, even if 
   const ended = once(running, 'exit')
   await context.client.forceRelease('mute')
   equal(await ended, [123, null])
-  while (!hasEnded(pid)) await sleep(10)
+  await waitUntil(() => hasEnded(pid))
 })
 
 test('if quorate is paused, its command ends before others get the lock', async (context) => {
@@ -111,7 +112,7 @@ test('a command ends when quorate is killed', async () => {
   const running = start(['pipe', 'pipe'], 'run', 'killed', ...lasting, '--', ...deaf)
   const pid = Number(await firstLine(running))
   running.kill('SIGKILL')
-  while (!hasEnded(pid)) await sleep(10)
+  await waitUntil(() => hasEnded(pid))
 })
 
 test('the commands of a shell end when quorate is killed, even if a signal has ended the shell before', async () => {
@@ -120,9 +121,9 @@ test('the commands of a shell end when quorate is killed, even if a signal has e
   const lines = createInterface(running.stdout as NonNullable<typeof running.stdout>)[Symbol.asyncIterator]()
   const [shell, command] = [Number((await lines.next()).value), Number((await lines.next()).value)]
   running.kill('SIGTERM')
-  while (existsSync(`/proc/${shell}`)) await sleep(10)
+  await waitUntil(() => !existsSync(`/proc/${shell}`))
   running.kill('SIGKILL')
-  while (!hasEnded(command)) await sleep(10)
+  await waitUntil(() => hasEnded(command))
 })
 
 test('a failure to write the output is reported', async (context) => {
@@ -167,7 +168,7 @@ for (const hasTerminal of [false, true])
         process.kill(-pid, 'SIGTERM')
       }
       if (lines.length === 2) {
-        while (isPending(pid)) await sleep(10)
+        await waitUntil(() => !isPending(pid))
         process.kill(pid, 'SIGUSR2')
       }
     }
@@ -200,7 +201,7 @@ test('at a terminal, the command receives each signal once, whether it was sent 
     if (lines.length === 4) {
       await sleep(2 * sameSignalMs)
       process.kill(-pid, 'SIGTERM')
-      while (isPending(pid)) await sleep(10)
+      await waitUntil(() => !isPending(pid))
       process.kill(pid, 'SIGUSR2')
     }
   }
@@ -217,7 +218,7 @@ test('a signal ends a wait, and the request leaves the queue', async (context) =
     ['SIGUSR2', 12],
   ] as const) {
     const waiting = start(['pipe', 'pipe'], 'run', 'busy', ...lasting, '--', 'true')
-    while ((await context.client.get('busy')).waiting === 0) await sleep(10)
+    await waitUntil(async () => (await context.client.get('busy')).waiting > 0)
     waiting.kill(signal)
     equal(await once(waiting, 'exit'), [128 + number, null])
     is((await context.client.get('busy')).waiting, 0)
@@ -231,7 +232,7 @@ test('after a signal, quorate exits soon although its only node hangs, and at on
   const holder = run('sh', '-c', 'echo; exec sleep 60')
   await firstLine(holder)
   const [patient, impatient] = [run('true'), run('true')]
-  while ((await context.client.get('hung')).waiting < 2) await sleep(10)
+  await waitUntil(async () => (await context.client.get('hung')).waiting >= 2)
   relay.hang()
   const signalledMs = performance.now()
   const exits = [holder, patient, impatient].map((each) => once(each, 'exit'))

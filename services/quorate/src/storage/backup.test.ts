@@ -9,7 +9,8 @@ import { join } from 'node:path'
 import { openOperatorSocket } from '@quorate/server/internal'
 import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
-import { finish, openNodes, start, token, until } from '../program.test-support.ts'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
+import { finish, openNodes, start, token } from '../program.test-support.ts'
 
 const test = suite('quorate backup')
 const nodes = await openNodes()
@@ -72,7 +73,7 @@ test('a download shows its progress under another name, and Ctrl-C removes it', 
   const { code, problems, interrupt } = start(['backup', failing, '--url', proxy.url], {
     progress: (text) => shown.push(text),
   })
-  await until(() => shown.length > 0)
+  await waitUntil(() => shown.length > 0)
   match(shown.at(-1) ?? '', /^\d+ MiB written$/)
   match(readdirSync(empty).join(), /^\.file\.[\w-]+\.unfinished$/)
   interrupt()

@@ -9,7 +9,8 @@ import { DevGroup } from '@quorate/server'
 import type { AnyCommand, Io } from '@quorate/server/command-line'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
-import { finish, type Nodes, start, token, until } from '../program.test-support.ts'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
+import { finish, type Nodes, start, token } from '../program.test-support.ts'
 import { createQuorate } from '../program.ts'
 import { service } from '../serve.ts'
 import { version } from '../version.ts'
@@ -129,7 +130,7 @@ test('each setting that is a duration or size accepts units, from the CLI and fr
     if (['http.deadlineMs', 'limits.logBytesMax', 'store.bytesMax'].includes(name)) {
       await map.set(key, 'string', format(initial * 2))
       const read = async (): Promise<Setting> => JSON.parse(await run(['config', 'get', name, '--json']))
-      await until(() => read().then(({ value, rejection }) => value !== initial || rejection !== null))
+      await waitUntil(() => read().then(({ value, rejection }) => value !== initial || rejection !== null))
       is((await read()).value, initial * 2, name)
     }
     cases++

@@ -5,7 +5,7 @@
 import { suite } from 'uvu'
 import { equal, ok } from 'uvu/assert'
 import { type Front, OverloadTest } from '../../../../test/support/overload/overload.ts'
-import { until } from '../program.test-support.ts'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
 
 /** Node.js copies each byte that passes through HTTP/2, so uploads leave more garbage. */
 const growthMbMax = { routes: 200, websocket: 200, gateway: 200, http2: 200, uploads: 250 }
@@ -38,7 +38,7 @@ export function sweepAttacks(front: Front): void {
           ]
         : []
     equal(refused, expected, 'These reads have not reached the state. Add values for them to `adjustments`')
-    await until(async () => {
+    await waitUntil(async () => {
       const metrics = await overload.ask('GET', '/metrics')
       return ['backlog_bytes', 'polls'].every((name) => metrics.includes(`\nquorate_${name} 0\n`))
     })

@@ -160,7 +160,6 @@ async function stirStreams(): Promise<void> {
   responses.pop()
   const name = await group.stir()
   await waitUntil(() => witness.text.includes(name))
-  ok(witness.text.includes(name))
   witness.stream?.destroy()
   const lengths = streams.map(({ text }) => text.length)
   await waitUntil(() =>

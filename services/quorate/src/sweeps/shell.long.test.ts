@@ -16,7 +16,8 @@ import {
   oddNumbers,
   oddTexts,
 } from '../../../../test/support/sweep.ts'
-import { finish, start, token, until } from '../program.test-support.ts'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
+import { finish, start, token } from '../program.test-support.ts'
 import { createQuorate } from '../program.ts'
 import { Clients, Stage } from './stage.test-support.ts'
 
@@ -135,7 +136,7 @@ async function denialOf(args: readonly string[], value: unknown, input = ''): Pr
   const watches = args.includes('watch') || args.includes('follow')
   const isEndless = watches || args.includes('elect')
   const hasBegun = (): boolean => running.out.length > 0 || (watches && stage.received.includes(value))
-  await until(() => code !== undefined || (isEndless && hasBegun()))
+  await waitUntil(() => code !== undefined || (isEndless && hasBegun()))
   running.interrupt()
   // 3 and 4 say that something does not exist, or has another revision.
   if ([0, 3, 4, 130].includes(await running.code)) return null

@@ -4,7 +4,8 @@ import { subscribe } from 'node:diagnostics_channel'
 import { JobClient, LockClient, StoreClient } from '@quorate/client'
 import { hasNginx, Nginx } from '../../../../test/support/nginx.ts'
 import { observeInputs } from '../../../../test/support/observe-inputs.ts'
-import { type Nodes, openNodes, timeouts, token, until } from '../program.test-support.ts'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
+import { type Nodes, openNodes, timeouts, token } from '../program.test-support.ts'
 
 /** Returns all strings and numbers in a value, including the keys of its objects. */
 const leavesOf = (value: unknown): unknown[] =>
@@ -64,7 +65,7 @@ export class Stage {
 
   /** Resolves when a route has received the value, or when the signal has fired. */
   untilReceived(value: unknown, signal: AbortSignal): Promise<void> {
-    return until(() => signal.aborted || this.received.includes(value))
+    return waitUntil(() => signal.aborted || this.received.includes(value))
   }
 
   /** Returns a name that nothing has yet. */

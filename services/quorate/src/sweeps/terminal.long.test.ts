@@ -8,8 +8,9 @@ import type { AnyCommand, Io } from '@quorate/server/command-line'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
 import { temporaryFolder } from '../../../../scripts/temporary-folder.ts'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { openJobNodes } from '../job/nodes.test-support.ts'
-import { finish, type Nodes, openTerminal, start, until } from '../program.test-support.ts'
+import { finish, type Nodes, openTerminal, start } from '../program.test-support.ts'
 import { createQuorate } from '../program.ts'
 import { Clients } from './stage.test-support.ts'
 
@@ -134,13 +135,13 @@ test("a client cannot control the terminal that shows a node's log", async () =>
     shown += more
   })
   try {
-    await until(() => shown.includes('in a browser'))
+    await waitUntil(() => shown.includes('in a browser'))
     await using clients = new Clients(`${/listens on (\S+)/.exec(shown)?.[1]}`)
     const end = new AbortController()
     await clients.jobs.put(name, { handler: name })
     const working = clients.jobs.work({ [name]: () => Promise.reject(new Error(evil)) }, end.signal)
     await clients.jobs.run(name)
-    await until(() => shown.includes('evil'))
+    await waitUntil(() => shown.includes('evil'))
     end.abort()
     await working
   } finally {

@@ -3,13 +3,13 @@
 import { once } from 'node:events'
 import type { Server, ServerResponse } from 'node:http'
 import { connect, type Socket } from 'node:net'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { MemoryNetwork } from '@quorate/core'
 import { type OpenNode, openNode } from '@quorate/server'
 import { suite } from 'uvu'
 import { is } from 'uvu/assert'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
 import type { StoreReplica, store } from '../machine/machine.ts'
 import { storeService } from './service.ts'
 import { patient } from './three-nodes.test-support.ts'
@@ -81,7 +81,7 @@ class Requests {
 }
 
 async function untilStuck({ response }: { readonly response: ServerResponse }): Promise<void> {
-  while (!response.writableNeedDrain) await sleep(5)
+  await waitUntil(() => response.writableNeedDrain)
 }
 
 test('a client that does not read its answer is disconnected, but a client that waits for events is not', async ({
@@ -111,10 +111,10 @@ async function untilForgotten(replica: StoreReplica): Promise<void> {
   const collectGarbage = runInNewContext('gc') as () => void
   const old = new WeakRef(replica.state.changes)
   await put(replica, 'another', 'x')
-  while (old.deref() !== undefined) {
-    await sleep(5)
+  await waitUntil(() => {
     collectGarbage()
-  }
+    return old.deref() === undefined
+  })
 }
 
 test.run()

@@ -1,10 +1,10 @@
 // Watchers receive every change, however slow they are and whatever their replica has missed.
 
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { KeyChange } from '@quorate/client'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
 import { asJson, type Change } from '../../../../test/support/store-visitor.ts'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
 import type { StoreReplica } from '../machine/machine.ts'
 import { type Context, openNodes } from './three-nodes.test-support.ts'
 import { Watches } from './watches.ts'
@@ -152,7 +152,7 @@ test('after `force`, no revision is used again, and each watch must start over',
   group.network.partition([[1], [2, 3]])
   const lost = await put(second)
   for await (const part of parts.values({ preventCancel: true })) if (part.includes('"type":"put"')) break
-  while (first.status.obstacle === null) await sleep(5)
+  await waitUntil(() => first.status.obstacle !== null)
   first.force({ missing: [2, 3], voters: [1] })
   ok((await put(first)).revision > lost.revision + 1e9)
   group.network.heal()

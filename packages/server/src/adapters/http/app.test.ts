@@ -3,7 +3,6 @@
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { text } from 'node:stream/consumers'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { countPolls } from '../../../../../test/support/count-polls.ts'
@@ -145,7 +144,7 @@ test('an unexpected error is reported without its details', async ({ group }) =>
 test('each client has a limit for delayed answers and one for streams', async ({ group }) => {
   const { app } = group.node(1)
   const waiting = [1, 2].map(() => app.inject('/queries/counted?holdMs=50000'))
-  while ((await countPolls(group.node(1))) < 2) await sleep(2)
+  await waitUntil(async () => (await countPolls(group.node(1))) >= 2)
   const refused = await app.inject('/queries/counted?holdMs=50000')
   equal([refused.statusCode, refused.json().error.code], [429, 'too-many-polls'])
   is((await app.inject('/value')).statusCode, 200)

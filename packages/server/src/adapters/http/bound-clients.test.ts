@@ -4,10 +4,11 @@ import { once } from 'node:events'
 import type { IncomingMessage } from 'node:http'
 import { connect, type Socket } from 'node:net'
 import { text } from 'node:stream/consumers'
-import { setTimeout as sleep, setImmediate as turn } from 'node:timers/promises'
+import { setImmediate as turn } from 'node:timers/promises'
 import { MemoryNetwork } from '@quorate/core'
 import { suite } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
+import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { counter, patientLimits } from '../../counter.test-support.ts'
 import type { RouteHost, Routes } from '../../http.ts'
 import { type OpenNode, openNode } from '../../node/node.ts'
@@ -141,7 +142,7 @@ test('a client with too many unread answers loses connections, and another clien
   ok((await readBacklog()) > longBytes)
   ok((await text(other)).length > longBytes)
   node.app.server.closeAllConnections()
-  while ((await readBacklog()) > 0) await sleep(5)
+  await waitUntil(async () => (await readBacklog()) === 0)
 })
 
 test.run()

@@ -11,6 +11,7 @@ import { errorOf, Nodes, resultOf, ServiceCalls } from '@quorate/client/base'
 import { MemoryNetwork } from '@quorate/core'
 import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
+import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { hashToken } from '../../access/tokens.ts'
 import { type CounterGroup, counterService, openCounters } from '../../counter.test-support.ts'
 import { openNode } from '../../node/node.ts'
@@ -130,7 +131,7 @@ test('force refuses an invalid body, and the error says what to change', async (
 test('a forced node continues with its state after its majority is lost for good', async (context) => {
   const { group } = context
   await Promise.all([group.crash(2), group.crash(3)])
-  while (group.node(1).replica.status.obstacle?.reason !== 'no-quorum') await new Promise(setImmediate)
+  await waitUntil(() => group.node(1).replica.status.obstacle?.reason === 'no-quorum')
   const refused = await ask(context, 'POST', '/commands/admin/force', {})
   is(refused.status, 409)
   const { order } = errorOf(refused).details

@@ -70,11 +70,6 @@ test.before(async () => {
 test.after.each(openGates)
 test.after(() => group.close())
 
-async function until(isDone: () => boolean | Promise<boolean>): Promise<void> {
-  await waitUntil(isDone)
-  ok(await isDone(), `${isDone}`)
-}
-
 test('a foreign page gets no connection, and a foreign host name needs a token', async () => {
   for (const origin of ['http://evil.example', 'null', 'http://127.0.0.1:1'])
     match(await RawSocket.open(group.url(1), { origin }).then(String, String), '403')
@@ -155,7 +150,7 @@ test('a short response overtakes a long one, of which only a window is on the wa
   const pings: Buffer[] = []
   socket.webSocket.on('ping', (data) => pings.push(data))
   const long = socket.call('/queries/text', { body: '5000000' })
-  await until(() => pings.length >= 4)
+  await waitUntil(() => pings.length >= 4)
   for (let round = 0; round < 20; round++) is((await socket.call('/commands/add'))[0], 200)
   ok(socket.heads.filter(([type]) => type === 'part').length <= 17)
   socket.webSocket.on('ping', (data) => socket.webSocket.pong(data)).pong(pings.at(-1))
@@ -171,7 +166,7 @@ test('an unread watch stops, delays no call, and continues without a gap', async
   ok(seen.items < 20, `${seen.items}`)
   for (let item = 0; item < 100; item++) ok((await watch.next()).value === `${item}`.padEnd(10_000, '€'))
   await watch.return()
-  await until(() => seen.streams === 0)
+  await waitUntil(() => seen.streams === 0)
 })
 
 test('the calls of one turn share a connection and an entry, and an abort ends a wait', async () => {
@@ -188,7 +183,7 @@ test('the calls of one turn share a connection and an entry, and an abort ends a
   equal([requests, await countPolls(group.node(1))], [[], 1])
   stop.abort('enough')
   is(await waiting, 'enough')
-  await until(async () => (await countPolls(group.node(1))) === 0)
+  await waitUntil(async () => (await countPolls(group.node(1))) === 0)
 })
 
 test('calls beyond the budget wait, also after cancellations, and another client is served', async () => {
@@ -200,16 +195,16 @@ test('calls beyond the budget wait, also after cancellations, and another client
   const ask = (signal?: AbortSignal) =>
     Array.from({ length: 1_500 }, () => greedy.query.gated(undefined, { signal }))
   const cancelled = Promise.allSettled(ask(stop.signal))
-  await until(() => gates.length === 1_500)
+  await waitUntil(() => gates.length === 1_500)
   stop.abort()
   await cancelled
   const calls = Promise.all(ask())
-  await until(() => gates.length > 1_900)
+  await waitUntil(() => gates.length > 1_900)
   await Promise.all([other.submit.add(), other.submit.add(), sleep(200)])
   const running = gates.length
   ok(running <= 2_048, `${running}`)
   openGates()
-  await until(() => gates.length === 3_000 - running)
+  await waitUntil(() => gates.length === 3_000 - running)
   openGates()
   await calls
 })
@@ -226,7 +221,7 @@ test('a call that waits keeps only its own message in memory, and not its frame'
     socket.webSocket.send(
       `["call",${id},"/queries/neverFor",{"holdMs":50000}]\n"${'x'.repeat(20)}"\x1e["ping"]\n${'x'.repeat(120_000)}`,
     )
-  await until(async () => (await countPolls(group.node(1))) === 400)
+  await waitUntil(async () => (await countPolls(group.node(1))) === 400)
   const bytesPerCall = (measureHeap() - before) / 400
   ok(bytesPerCall < 40_000, `${bytesPerCall} bytes`)
 })
@@ -246,7 +241,7 @@ test('a node that shuts down says so, completes its calls, and then closes', asy
   const calls = Promise.all([socket.call('/queries/gated'), socket.call('/queries/never', waits)])
   await socket.begin('/watches/admin/status')
   const closed = ending.node(1).app.close()
-  await until(() => socket.heads.some(([type]) => type === 'closing'))
+  await waitUntil(() => socket.heads.some(([type]) => type === 'closing'))
   await sleep(300)
   openGates()
   equal(await calls, [
@@ -263,7 +258,7 @@ test('a node closes a connection that is idle, or whose client has died', async 
   using dead = await RawSocket.open(strict.url(1), { autoPong: false })
   await dead.begin('/watches/endless')
   await Promise.all([idle.closed, dead.closed])
-  await until(() => seen.streams === 0)
+  await waitUntil(() => seen.streams === 0)
 })
 
 test.run()

@@ -4,6 +4,7 @@
 import type { ForceOrder, QuorumPolicy } from '@quorate/core'
 import { test } from 'uvu'
 import { equal, is, match, not, ok, unreachable } from 'uvu/assert'
+import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { RequestError } from '../../errors.ts'
 import type { NewEvent } from '../../service/reports.ts'
 import { describeFinding, explainOutage } from '../status/operator-messages.ts'
@@ -13,14 +14,14 @@ import { findToleranceProblems } from '../status/tolerance.ts'
 import { followWarnings } from '../status/warnings.ts'
 import { reportFenced } from './fencing.ts'
 import { force } from './force.ts'
-import { type Counter, Hosts, hangMs, until } from './hosts.test-support.ts'
+import { type Counter, Hosts, hangMs } from './hosts.test-support.ts'
 
 /** Waits until a replica has noticed who is absent, and either works or knows why it cannot. */
 const settle = (hosts: Hosts, nodeid: number): Promise<void> =>
-  until(`an outcome on node ${nodeid}`, () => {
+  waitUntil(() => {
     const { members, primary, obstacle } = hosts.replica(nodeid).status
     return members.length + hosts.absent.length === hosts.nodeids.length && (primary || obstacle !== null)
-  })
+  }, `an outcome on node ${nodeid}`)
 
 /** Reports the absent nodes as fenced. The last report must succeed exactly if the group then works. */
 async function fence(hosts: Hosts, nodeid: number): Promise<void> {
@@ -92,8 +93,9 @@ async function expectHealth(hosts: Hosts): Promise<void> {
     is(await replica.read(({ value }) => value), hosts.confirmed)
     equal(replica.status.voters.nodeids, hosts.nodeids)
   }
-  await until('all votes', () =>
-    replicas.every(({ status }) => status.primary && status.standbys.length === 0),
+  await waitUntil(
+    () => replicas.every(({ status }) => status.primary && status.standbys.length === 0),
+    'all votes',
   )
 }
 
@@ -184,7 +186,7 @@ for (const policy of Object.keys(commands) as QuorumPolicy[])
     test(`${group}: no order changes a healthy group without a confirmation`, async () => {
       await using hosts = await Hosts.start(policy, nodeids)
       const replica = hosts.replica(2)
-      await until('all acks', () => replica.status.upToDate.length === nodeids.length)
+      await waitUntil(() => replica.status.upToDate.length === nodeids.length, 'all acks')
       const { generation } = replica.status
       const others = nodeids.filter((nodeid) => nodeid !== 2)
       for (const missing of [undefined, [1], others])

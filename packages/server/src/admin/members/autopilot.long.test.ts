@@ -5,6 +5,7 @@ import { MemoryDisk, MemoryNetwork } from '@quorate/core'
 import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { createNodeMaps, reloadMap } from '../../../../../test/support/node-maps.ts'
+import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { counter } from '../../counter.test-support.ts'
 import { type OpenNode, openNode } from '../../node/node.ts'
 import { defineService } from '../../service/define-service.ts'
@@ -68,12 +69,12 @@ class Group {
   }
 
   async untilVoters(voters: string): Promise<void> {
-    await until(() => this.voters === voters)
+    await waitUntil(() => this.voters === voters)
   }
 
   /** Checks that the voters stay as they are, although this node is up to date for three turns of the autopilot. */
   async assertStay(voters: string, standby: number): Promise<void> {
-    await until(() => this.node(1).replica.status.upToDate.includes(standby))
+    await waitUntil(() => this.node(1).replica.status.upToDate.includes(standby))
     await sleep(3_500)
     is(this.voters, voters)
   }
@@ -83,20 +84,16 @@ class Group {
   }
 }
 
-async function until(holds: () => boolean): Promise<void> {
-  while (!holds()) await sleep(20)
-}
-
 test('running nodes show a new entry of the list, and add its node once all present voters list it', async () => {
   await using group = await Group.open([1, 2, 3])
   await group.list([1, 2, 4], [1, 2, 3, 4])
   const { service } = group.node(1)
-  await until(() => service.status.nodes.length === 4)
+  await waitUntil(() => service.status.nodes.length === 4)
   const { name, role, state } = service.status.nodes[3] ?? {}
   equal([name, role, state], ['host4', 'standby', 'silent'])
   await group.start(4)
   await group.assertStay('1,2,3', 4)
-  await until(() => service.status.standing.code === 'node-lists')
+  await waitUntil(() => service.status.standing.code === 'node-lists')
   match(service.status.standing.message, /node 1 lists 1, 2, 3, 4, and node 3 lists 1, 2, 3\./)
   await group.list([3], [1, 2, 3, 4])
   await group.untilVoters('1,2,3,4')
@@ -117,7 +114,7 @@ test('a node that was removed by command stays a standby, until it is added or i
   equal(listRemoved(group.node(1).replica), [3])
   await group.stop(3)
   await group.list([1, 2], [1, 2])
-  await until(() => listRemoved(group.node(1).replica).length === 0)
+  await waitUntil(() => listRemoved(group.node(1).replica).length === 0)
   await group.list([1, 2, 3], [1, 2, 3])
   await group.start(3)
   await group.untilVoters('1,2,3')
@@ -129,7 +126,7 @@ test('the drain of a node ends when it has stopped and left the node list', asyn
   for (const nodeid of [2, 3]) await replica.drain({ nodeid, wait: false })
   await group.stop(3)
   await group.list([1, 2], [1, 2])
-  await until(() => replica.status.drains.length === 1)
+  await waitUntil(() => replica.status.drains.length === 1)
   is(replica.status.drains[0]?.nodeid, 2)
 })
 

@@ -1,9 +1,9 @@
 // Messages for operators, and orders that force a group to continue without lost nodes.
 
-import { setTimeout as sleep } from 'node:timers/promises'
 import { defineMachine, type ForceOrder, MemoryNetwork, openReplica, type Replica } from '@quorate/core'
 import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
+import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import type { RequestError } from '../../errors.ts'
 import { logQuorum } from '../status/operator-messages.ts'
 import { force } from './force.ts'
@@ -40,7 +40,7 @@ test.before.each(async (context) => {
   context.survivor = survivor as Context['survivor']
   await Promise.all([survivor, ...others].map((replica) => replica?.ready()))
   await Promise.all(others.map((replica) => replica.close()))
-  while (context.survivor.status.obstacle?.reason !== 'no-quorum') await sleep(5)
+  await waitUntil(() => context.survivor.status.obstacle?.reason === 'no-quorum')
 })
 test.after.each(({ survivor }) => survivor.close())
 
@@ -160,7 +160,7 @@ test('an order that cannot work is answered with the obstacle, at the latest aft
 
 test('an order to a replica without Corosync is refused', async (context) => {
   context.network.crashNode(1)
-  while (context.survivor.status.members.length > 0) await sleep(5)
+  await waitUntil(() => context.survivor.status.members.length === 0)
   const error = await rejection(context, { missing: [2, 3], voters: [1] })
   equal([error?.status, error?.code], [503, 'corosync-down'])
   match(error?.message ?? '', 'systemctl start corosync')
@@ -191,7 +191,7 @@ logTest('each change is logged as one line that says what is missing and what to
     /^This node has left its group, and tries to rejoin: ./,
   ]
   const untilLogged = async (count: number): Promise<void> => {
-    while (lines.length < count) await sleep(5)
+    await waitUntil(() => lines.length >= count)
     for (const [place, line] of lines.entries()) match(line, expected[place] ?? /^$/)
   }
   logQuorum(first, (line) => lines.push(line))

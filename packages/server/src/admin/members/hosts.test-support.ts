@@ -1,7 +1,6 @@
 // Hosts in one process, which stop, lose power and boot. Their quorum is that of Corosync with `two_node`, or with
 // `last_man_standing`: a host that has booted waits for all others once, and is quorate from then on.
 
-import { setTimeout as sleep } from 'node:timers/promises'
 import {
   defineMachine,
   MemoryDisk,
@@ -23,15 +22,6 @@ export type Counter = Replica<typeof counter>
 
 /** Only a hang exceeds this time, however slow the host is. */
 export const hangMs = 60_000
-
-/** @throws {Error} `holds` has not returned true within `hangMs` */
-export async function until(what: string, holds: () => boolean): Promise<void> {
-  const endMs = performance.now() + hangMs
-  while (!holds()) {
-    if (performance.now() > endMs) throw new Error(`Not within ${hangMs} ms: ${what}`)
-    await sleep(10)
-  }
-}
 
 export class Hosts {
   readonly nodeids: readonly number[]

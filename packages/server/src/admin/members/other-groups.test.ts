@@ -1,16 +1,12 @@
-import { setTimeout as sleep } from 'node:timers/promises'
 import { defineMachine, MemoryNetwork } from '@quorate/core'
 import { test } from 'uvu'
 import { equal, is } from 'uvu/assert'
+import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { defineService, openNode } from '../../index.ts'
 
 const service = defineService({
   machine: defineMachine({ name: 'empty', version: 1, initial: () => ({}), reducers: {} }),
 })
-
-async function until(holds: () => boolean): Promise<void> {
-  while (!holds()) await sleep(5)
-}
 
 test("a node learns the voters of services that its host does not run, and never takes silence for 'none'", async () => {
   const network = new MemoryNetwork({ nodes: [1, 2, 3] })
@@ -23,7 +19,7 @@ test("a node learns the voters of services that its host does not run, and never
   await using second = await open('mail', 2, [2, 3])
   await using third = await open('mail', 3, [2, 3])
   const listVoters = () => `${own.service.otherGroups?.map(({ voters }) => voters.join('+'))}`
-  await until(() => listVoters() === '2+3,2+3')
+  await waitUntil(() => listVoters() === '2+3,2+3')
   equal(own.service.otherGroups?.[0], {
     node: 2,
     group: 'mail',
@@ -34,15 +30,15 @@ test("a node learns the voters of services that its host does not run, and never
 
   await second.replica.ready()
   await second.replica.changeVoters({ remove: [3] })
-  await until(() => listVoters() === '2,2')
+  await waitUntil(() => listVoters() === '2,2')
   await third.close()
-  await until(() => listVoters() === '2')
+  await waitUntil(() => listVoters() === '2')
 
   const silent = await network.node(3).join('quorate:groups', () => {})
-  await until(() => listVoters() !== '2')
+  await waitUntil(() => listVoters() !== '2')
   is(own.service.otherGroups, null)
   await silent.close()
-  await until(() => listVoters() === '2')
+  await waitUntil(() => listVoters() === '2')
 })
 
 test.run()

@@ -67,7 +67,6 @@ test('problems are counted by their code, without their subjects, until they end
   is((await node.app.inject('/metrics')).body.includes('secret'), false)
   names = []
   await waitUntil(async () => (await read(node, series)) === 0)
-  is(await read(node, series), 0)
 })
 
 test('the syncs of a storage are measured', async () => {

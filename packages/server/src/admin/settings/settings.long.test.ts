@@ -1,6 +1,5 @@
 // Settings on nodes in this process. Each node has a map that is changed as Corosync changes its own.
 
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { Setting } from '@quorate/client'
 import { MemoryMap } from '@quorate/cmap-config'
 import { defineMachine, MemoryNetwork } from '@quorate/core'
@@ -52,11 +51,6 @@ const addPrefix = (file: File): File =>
   Object.fromEntries(Object.entries(file).map(([name, value]) => [`q.${name}`, value]))
 
 const nodeids = [1, 2, 3]
-
-async function until(holds: () => boolean): Promise<void> {
-  await waitUntil(holds)
-  ok(holds(), `${holds}`)
-}
 
 class Group {
   readonly network = new MemoryNetwork({ nodes: nodeids })
@@ -113,8 +107,8 @@ class Group {
     }
     for (const nodeid of hosts)
       for (const [name, value] of Object.entries(values)) {
-        await until(() => this.node(nodeid).replica.state.config[name as keyof Config] === value)
-        while (!(await isWritten(nodeid, name, value))) await sleep(5)
+        await waitUntil(() => this.node(nodeid).replica.state.config[name as keyof Config] === value)
+        await waitUntil(() => isWritten(nodeid, name, value))
       }
   }
 
@@ -123,7 +117,7 @@ class Group {
   }
 
   logs(line: RegExp): Promise<void> {
-    return until(() => this.lines.some((each) => line.test(each)))
+    return waitUntil(() => this.lines.some((each) => line.test(each)))
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -134,7 +128,7 @@ class Group {
 test('a new group takes the values of the file, and each node writes all values back', async () => {
   await using group = await Group.open({ low: '5', isOpen: 'yes' })
   await group.holds({ low: 5, high: 100, mode: 'a', isOpen: true })
-  await until(() => group.node(1).service.settings.get('low').source === 'file')
+  await waitUntil(() => group.node(1).service.settings.get('low').source === 'file')
   const { change, ...setting } = await group.ask(1, 'get', 'low')
   const described = { name: 'low', key: 'q.low', description: 'Lowest size', type: 'integer', default: 1 }
   equal(setting, {
@@ -192,7 +186,7 @@ test('a node that waits for a new group offers the values of its last start', as
   await group.logs(/^1: Nothing can be committed/)
   group.map(1).change({ 'q.low': '6', 'q._inFile': undefined }, 'reconnect')
   await Promise.all([first, group.start(2, {}), group.start(3, {})])
-  await until(() => group.node(1).replica.state.changes.length > 0)
+  await waitUntil(() => group.node(1).replica.state.changes.length > 0)
   equal(group.node(1).replica.state.changes, [{ low: 6 }])
 })
 
@@ -273,7 +267,7 @@ test('a change survives the stall that a failing host causes, and a slow round',
     // This request fails after the first attempt to pass the change on.
     ok((await group.ask(3, 'set', 'high', 100)).status >= 503)
     end()
-    await until(() => group.node(1).service.settings.get('low').value === 7 + place || group.hasGivenUp)
+    await waitUntil(() => group.node(1).service.settings.get('low').value === 7 + place || group.hasGivenUp)
     not(group.hasGivenUp, group.lines.join('\n'))
     await group.holds({ low: 7 + place })
   }
@@ -303,7 +297,7 @@ test('a refused value stays in the map with its reason, until the setting is cha
   await group.logs(/^2: .*q\.limits\.openBytesMax .*queuedBytesMax must be at least/)
   const problems = (): string[] =>
     group.node(1).service.status.problems.map(({ code, node }) => `${code} ${node}`)
-  await until(() => problems().includes('setting-rejected 2'))
+  await waitUntil(() => problems().includes('setting-rejected 2'))
   match(`${rejection('low')}`, /^q\.low is 500: low must be/)
   await group.ask(1, 'unset', 'low')
   await group.holds({ low: 1 })
@@ -313,7 +307,7 @@ test('a refused value stays in the map with its reason, until the setting is cha
   await group.holds({ isOpen: true })
   is(rejection('isOpen'), null)
   group.map(2).change({ 'q.isOpem': undefined, 'q.limits.openBytesMax': undefined })
-  await until(() => !problems().includes('setting-rejected 2'))
+  await waitUntil(() => !problems().includes('setting-rejected 2'))
 })
 
 test('a limit of the replica that is not a setting cannot be changed', async () => {
@@ -322,7 +316,7 @@ test('a limit of the replica that is not a setting cannot be changed', async () 
   group.map(2).change({ 'q.limits.batchCommandsMax': 3, 'q.limits.openCommandsMax': 300 })
   await group.logs(/^2: .*q\.limits\.batchCommandsMax .*no such setting/)
   const limits = () => group.node(2).replica.bounds.limits
-  await until(() => limits().openCommandsMax === 300)
+  await waitUntil(() => limits().openCommandsMax === 300)
   is(limits().batchCommandsMax, 512)
 })
 
@@ -372,7 +366,7 @@ test('an upgraded node shows the values of the group, and writes them back after
   for (const nodeid of nodeids) {
     await group.node(nodeid).close()
     await group.start(nodeid, { low: '5' }, next)
-    await until(() => group.node(nodeid).service.settings.get('low').value === 6)
+    await waitUntil(() => group.node(nodeid).service.settings.get('low').value === 6)
   }
   await group.holds({ low: 6 })
 })

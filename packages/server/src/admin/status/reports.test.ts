@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { MemoryNetwork } from '@quorate/core'
 import { suite } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
+import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { Reports, unheard } from './reports.ts'
 
 interface Context {
@@ -30,7 +31,7 @@ const known = ({ reports }: Context) => reports.nodes(1, [1, 2])
 
 /** Waits until node 1 knows nodes with these names. */
 async function untilNamed(context: Context, ...names: (string | null)[]): Promise<void> {
-  while (`${known(context).map(({ name }) => name)}` !== `${names}`) await sleep(5)
+  await waitUntil(() => `${known(context).map(({ name }) => name)}` === `${names}`)
 }
 
 /**
@@ -38,10 +39,11 @@ async function untilNamed(context: Context, ...names: (string | null)[]): Promis
  * report of node 2 again and again.
  */
 async function untilSilent(context: Context, isSilent: boolean, from?: Reports): Promise<void> {
-  while ((known(context)[1]?.state === 'silent') !== isSilent) {
+  await waitUntil(() => {
+    if ((known(context)[1]?.state === 'silent') === isSilent) return true
     from?.send()
-    await sleep(5)
-  }
+    return false
+  })
 }
 
 test('a node that has left is still listed if it is a voter', async (context) => {
@@ -76,10 +78,10 @@ test('damaged and foreign messages are ignored', async (context) => {
   const wrong = ['', '{', 'null', '{}', '\xff', ...unusable]
   const stranger = await context.network.node(2).join('demo.status', () => {})
   for (const message of [JSON.stringify(report), ...wrong])
-    while (!stranger.send(Buffer.from(message, 'latin1'))) await sleep(1)
+    await waitUntil(() => stranger.send(Buffer.from(message, 'latin1')))
   // The report of node 3 arrives after all these messages.
   const last = await join(context.network, 3)
-  while (known(context)[2]?.name !== 'host 3') await sleep(5)
+  await waitUntil(() => known(context)[2]?.name === 'host 3')
   is(known(context)[1]?.name, 'host 2')
   await last.close()
   await stranger.close()
@@ -110,16 +112,17 @@ test('an event from before the join reaches the other nodes', async () => {
   await first.join(network.node(1), 'demo')
   second.share({ kind: 'transfer', level: 'info', message: 'early', facts: {} })
   await second.join(network.node(2), 'demo')
-  while (messages.length === 0) {
+  await waitUntil(() => {
+    if (messages.length > 0) return true
     second.send()
-    await sleep(5)
-  }
+    return false
+  })
   equal(messages, ['early'])
   await Promise.all([first.close(), second.close()])
 })
 
 test('a pause of this process does not count as a stall of Corosync', async ({ reports }) => {
-  while (reports.view === null || reports.quietMs > 0) await sleep(5)
+  await waitUntil(() => !(reports.view === null || reports.quietMs > 0))
   await sleep(100)
   is(reports.quietMs, 0)
   const startMs = performance.now()

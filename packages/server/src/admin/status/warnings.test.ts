@@ -1,10 +1,10 @@
 // The lasting warnings of replicas, as problems and metrics of their nodes.
 
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { Status } from '@quorate/client'
 import { defineMachine, type Machine } from '@quorate/core'
 import { test } from 'uvu'
 import { equal, is, match, not } from 'uvu/assert'
+import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { patientLimits } from '../../counter.test-support.ts'
 import { DevGroup } from '../../node/dev-group.ts'
 import { defineService } from '../../service/define-service.ts'
@@ -39,11 +39,11 @@ const open = (): Promise<Group> =>
   DevGroup.open(defineService({ machine: first, routes }), { log: null, limits: patientLimits })
 
 /** Waits until node 3 lists a problem, or no longer lists it. */
-async function until(group: Group, code: string, isListed = true): Promise<Status> {
-  for (; ; await sleep(20)) {
+async function untilProblem(group: Group, code: string, isListed = true): Promise<Status> {
+  return waitUntil(async () => {
     const status: Status = (await group.node(3).app.inject('/queries/admin/status')).json().result
-    if (status.problems.some((each) => each.code === code) === isListed) return status
-  }
+    return status.problems.some((each) => each.code === code) === isListed && status
+  }, code)
 }
 
 async function restart(group: Group, nodeid: number, machine: Machine = first): Promise<void> {
@@ -61,7 +61,7 @@ test('states that differ are a critical problem until they agree, and the probes
   await replica.submit.differ()
   // Replicas compare their states in each new epoch.
   await group.crash(1)
-  is((await until(group, 'states-differ')).standing.ok, false)
+  is((await untilProblem(group, 'states-differ')).standing.ok, false)
   const { body } = await app.inject('/metrics')
   match(body, /^quorate_problems\{code="states-differ",critical="true",node="\d"\} 1$/m)
   match(body, 'quorate_warnings_total{notice="states-differ"} 1')
@@ -69,25 +69,25 @@ test('states that differ are a critical problem until they agree, and the probes
   isFixed = true
   await group.crash(2)
   await Promise.all([group.restart(1), group.restart(2)])
-  await until(group, 'states-differ', false)
+  await untilProblem(group, 'states-differ', false)
 })
 
 test('a timer and a leader that throw are problems, which do not quote their errors', async () => {
   await using group = await open()
   await group.node(1).replica.submit.schedule(undefined)
   group.node(1).replica.whileLeading(fail)
-  await until(group, 'machine-failed')
-  not.match(JSON.stringify(await until(group, 'leading-failed')), 'secret')
+  await untilProblem(group, 'machine-failed')
+  not.match(JSON.stringify(await untilProblem(group, 'leading-failed')), 'secret')
 })
 
 test('different builds block an upgrade until they are equal, and then a failing migration does', async () => {
   await using group = await open()
   for (const nodeid of [1, 2]) await restart(group, nodeid, second(fail))
   await restart(group, 3, second(fail, { other() {} }))
-  await until(group, 'upgrade-blocked')
+  await untilProblem(group, 'upgrade-blocked')
   await restart(group, 3, second(fail))
-  await until(group, 'migration-failed')
-  await until(group, 'upgrade-blocked', false)
+  await untilProblem(group, 'migration-failed')
+  await untilProblem(group, 'upgrade-blocked', false)
 })
 
 test.run()

@@ -9,7 +9,6 @@ import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { TLSSocket } from 'node:tls'
 import { Nodes, resultOf } from '@quorate/client/base'
 import { MemoryDisk, MemoryNetwork } from '@quorate/core'
@@ -17,6 +16,7 @@ import { pino } from 'pino'
 import { suite } from 'uvu'
 import { equal, is, match, not, ok } from 'uvu/assert'
 import { certify } from '../../../../../test/support/self-signed-certificate.ts'
+import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { hashToken } from '../../access/tokens.ts'
 import { listen } from '../../adapters/http/listen.ts'
 import { ensureCa, findCa } from '../../adapters/tls/ca.ts'
@@ -63,11 +63,10 @@ async function lookAt(
 }
 
 async function untilSecure(url: string, ca: string, options: RequestOptions = {}): Promise<X509Certificate> {
-  for (;;) {
+  return waitUntil(async () => {
     const found = await lookAt(url, ca, options)
-    if (typeof found !== 'string') return found
-    await sleep(10)
-  }
+    return typeof found !== 'string' && found
+  }, url)
 }
 
 const createKeys = () =>
@@ -360,10 +359,10 @@ alone(
       for (const days of [31, 0]) {
         Date.now = () => now() + days * 86_400_000
         const before = last.serialNumber
-        while (last.serialNumber === before) {
-          await sleep(100)
+        await waitUntil(async () => {
           last = await untilSecure(outer, ca, { rejectUnauthorized: false })
-        }
+          return last.serialNumber !== before
+        })
         is(Math.round((Date.parse(last.validTo) - now()) / 86_400_000), days + 90)
       }
     } finally {

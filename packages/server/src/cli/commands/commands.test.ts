@@ -3,11 +3,11 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { defineMachine, type Machine, MemoryNetwork, openReplica } from '@quorate/core'
 import { openStorage } from '@quorate/storage'
 import { test } from 'uvu'
 import { equal, is, match, not, ok } from 'uvu/assert'
+import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { DevGroup, defineService } from '../../index.ts'
 import { setCliName } from '../../service/cli-name.ts'
 import { type AnyCommand, type Io, runWithIo } from '../command-line/index.ts'
@@ -91,9 +91,9 @@ test('Ctrl-C in "node drain" says that the node stays drained', async () => {
   const { replica } = group.node(1)
   for (const nodeid of [2, 3]) await replica.drain({ nodeid })
   await replica.submit.send(null)
-  while (finish === undefined) await sleep(5)
+  await waitUntil(() => finish !== undefined)
   const { code, text } = await mail(['node', 'drain', '1', '--url', group.url(1)], v1, /Waiting for letter/)
-  finish()
+  finish?.()
   is(code, 130)
   match(text, /stays drained.*mail node resume 1/)
 })
@@ -110,7 +110,7 @@ test('a service backs itself up. Without a majority, its commands give only advi
   match((await mail(['check', backup])).text, 'no reducer has run')
 
   for (const nodeid of [2, 3]) await group.crash(nodeid)
-  while (group.node(1).replica.status.obstacle === null) await sleep(5)
+  await waitUntil(() => group.node(1).replica.status.obstacle !== null)
   match((await mail(['status', ...connection])).text, 'mail force --help')
   const texts = await Promise.all(
     listPaths(tree).map(async (path) => {

@@ -3,6 +3,7 @@
 import { defineMachine } from '@quorate/core'
 import { test } from 'uvu'
 import { is, match, not } from 'uvu/assert'
+import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { patientLimits } from '../../counter.test-support.ts'
 import { DevGroup } from '../../node/dev-group.ts'
 import { defineService, type Service } from '../../service/define-service.ts'
@@ -42,7 +43,7 @@ async function open() {
       await group.restart(nodeid, service)
       await group.node(nodeid).replica.ready()
     }
-    while ((await run('status')).match(/^\d +ready/gm)?.length !== 3);
+    await waitUntil(async () => (await run('status')).match(/^\d +ready/gm)?.length === 3)
   }
   return { run, install, [Symbol.asyncDispose]: () => group.close() }
 }

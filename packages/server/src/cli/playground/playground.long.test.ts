@@ -53,7 +53,7 @@ async function act(action: string, ...nodes: readonly number[]): Promise<void> {
 }
 
 /** Follows the events in slow motion, and returns the first state that is wanted. */
-async function until(isWanted: (state: PlaygroundState) => unknown): Promise<PlaygroundState> {
+async function readUntil(isWanted: (state: PlaygroundState) => unknown): Promise<PlaygroundState> {
   const { body } = await fetch(`${pageUrl}/playground/events?token=${token}&slow=true`)
   let text = ''
   for await (const part of body?.pipeThrough(new TextDecoderStream()) ?? []) {
@@ -81,13 +81,13 @@ test('every route of the playground needs its token', async () => {
 })
 
 test('an entry is delivered to all nodes in the same place, and committed later', async () => {
-  await until(({ agreement }) => agreement)
+  await readUntil(({ agreement }) => agreement)
   // On a busy host, the moment between the two can pass unseen. Then try the next entry.
   for (let [by, wasDelivered] = [1, false]; !wasDelivered; by++) {
     let added: Promise<Response> | undefined
     const find = ({ nodes }: PlaygroundState) =>
       nodes.map(({ report }) => report?.entries.find(({ input }) => input === by))
-    const state = await until((state) => {
+    const state = await readUntil((state) => {
       added ??= fetch(`${urls[1]}/value`, json({ by }))
       wasDelivered ||= find(state).every((entry) => entry?.isCommitted === false)
       return find(state).every((entry) => entry?.isCommitted)
@@ -105,9 +105,11 @@ test('the state survives a crash of all nodes, and a second disk cannot be wiped
   const second = await fetch(`${pageUrl}/playground/nodes/2/wipe?token=${token}`, json({}))
   is(second.status, 409)
   await act('crash', 1, 2)
-  await until(({ nodes, agreement }) => agreement === null && nodes.every(({ report }) => report === null))
+  await readUntil(
+    ({ nodes, agreement }) => agreement === null && nodes.every(({ report }) => report === null),
+  )
   await act('restart', ...nodeids)
-  const { nodes } = await until(({ agreement }) => agreement)
+  const { nodes } = await readUntil(({ agreement }) => agreement)
   ok(nodes[2]?.report?.events.some(({ kind }) => kind === 'transfer'))
   equal(await (await fetch(`${urls[2]}/value`)).json(), before)
 })
@@ -120,7 +122,7 @@ test('a node whose port is taken stays crashed, and starts once the port is free
   await once(other.close(), 'close')
   is(status, 500)
   await act('restart', 3)
-  await until(({ agreement }) => agreement)
+  await readUntil(({ agreement }) => agreement)
 })
 
 test.run()

@@ -3,6 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Topics } from '@quorate/server/internal'
 import { equal, is, match } from 'uvu/assert'
+import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { topic } from '../define.ts'
 import { Nodes, nodesSuite } from '../service.test-support.ts'
 
@@ -177,7 +178,7 @@ test('a client that waits for a lock is woken only by events of its own request'
     return subscribe.call(this, name, listener)
   }
   const waits = nodes.acquire(b, 'calm', {}, { holdMs: 50_000 })
-  while (awaited.length === 0) await sleep(2)
+  await waitUntil(() => awaited.length > 0)
   Topics.prototype.subscribe = subscribe
   equal(awaited, [topic.request(b, 'calm')])
   await nodes.release(a, 'calm')

@@ -1,7 +1,7 @@
 // Event streams, over real sockets.
 
-import { setTimeout as sleep } from 'node:timers/promises'
 import { equal, is } from 'uvu/assert'
+import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { type Nodes, nodesSuite } from '../service.test-support.ts'
 
 const test = nodesSuite('watches')
@@ -35,11 +35,9 @@ class Reader {
 
   /** Removes and returns the first event of this name. Waits for it if needed. */
   async next(event = 'item'): Promise<ReceivedEvent['data']> {
-    for (;;) {
-      const place = this.received.findIndex((each) => each.event === event)
-      if (place >= 0) return this.received.splice(place, 1)[0]?.data
-      await sleep(2)
-    }
+    const find = (): number => this.received.findIndex((each) => each.event === event)
+    await waitUntil(() => find() >= 0, event)
+    return this.received.splice(find(), 1)[0]?.data
   }
 
   async close(): Promise<void> {

@@ -1,0 +1,31 @@
+import { rejects } from 'node:assert/strict'
+import { test } from 'uvu'
+import { is } from 'uvu/assert'
+import { waitUntil } from './wait-until.ts'
+
+test('returns the first truthy value', async () => {
+  const values = [undefined, false, null, 'found']
+  is(await waitUntil(async () => values.shift()), 'found')
+})
+
+test('throws at its timeout, with the condition and what was seen last', async () => {
+  let calls = 0
+  const waiting = waitUntil(
+    () => ++calls < 0,
+    () => `${calls} calls`,
+    20,
+  )
+  await rejects(
+    waiting,
+    ({ message }: Error) => /calls ?< ?0/.test(message) && message.endsWith(`\n${calls} calls`),
+  )
+})
+
+test('an error of the condition stops the wait', async () => {
+  await rejects(
+    waitUntil(() => Promise.reject(new Error('broken'))),
+    /broken/,
+  )
+})
+
+test.run()
