@@ -21,6 +21,9 @@ export const testArguments = [
   ...['--conditions=@quorate/source', '--enable-source-maps'],
 ]
 
+/** True in a process that the runner has started, and false in the processes that a test starts. */
+export const isTestFile = process.env['QUORATE_TEST_RUN']?.split('/').at(-1).startsWith(`${process.ppid}-`)
+
 export async function resolve(specifier, context, next) {
   if (specifier === 'uvu') return { url: strictUvu, shortCircuit: true }
   const resolved = await next(specifier, context) // Fails if the package has no such export.

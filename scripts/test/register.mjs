@@ -1,7 +1,7 @@
 // Loaded first in each process of a test run, by `node --import`.
 
 import { register } from 'node:module'
-import { testArguments } from './hooks.mjs'
+import { isTestFile, testArguments } from './hooks.mjs'
 
 register('./hooks.mjs', import.meta.url)
 
@@ -10,7 +10,6 @@ process.execArgv = testArguments
 
 // When the runner dies, the stdin of its test processes closes. Each then sends itself SIGTERM. A test can handle this
 // signal to stop the programs that it has started.
-const isTestFile = process.env['QUORATE_TEST_RUN']?.split('/').at(-1).startsWith(`${process.ppid}-`)
 if (isTestFile) {
   process.stdin.on('close', () => process.kill(process.pid, 'SIGTERM'))
   process.stdin.resume()

@@ -17,6 +17,7 @@ interface TestFile {
   readonly path: string
   output: string
   durationMs: number
+  hasTimedOut: boolean
   counts: Counts
 }
 
@@ -27,6 +28,8 @@ interface FileError extends Error {
 }
 
 const uvuSummary = /^ {2}Total: +(\d+)\n {2}Passed: +(\d+)\n {2}Skipped: +(\d+)$/m
+/** `strict-uvu.js` prints this with the name of each test or hook that starts, and without a name when it has finished. */
+const announcement = /<running>(.*?)<\/running>/gs
 const progressMs = 30_000
 const slowestCount = 8
 
@@ -47,6 +50,12 @@ export class Report {
     this.#file(name).output += text
   }
 
+  /** Records that a file has reached its timeout. */
+  timeOut(name: string, signal: NodeJS.Signals): void {
+    this.#file(name).hasTimedOut = true
+    this.addOutput(name, `\nThis file has reached its timeout and gets ${signal}.\n`)
+  }
+
   /** Records the end of a file. Some of its output may follow. */
   complete(name: string, passed: boolean, durationMs: number): void {
     const file = this.#file(name)
@@ -58,12 +67,16 @@ export class Report {
   /** Decides whether a file has passed, by its complete output and the error that Node's test runner reports. */
   judge(name: string, error?: FileError): void {
     const file = this.#file(name)
+    const running = [...file.output.matchAll(announcement)].at(-1)?.[1]
+    file.output = file.output.replace(announcement, '')
     const [total = 0, passed = 0, skipped = 0] = (
       uvuSummary.exec(stripVTControlCharacters(file.output)) ?? []
     )
       .slice(1)
       .map(Number)
-    const problem = error ? describe(error) : total + skipped === 0 ? 'ran no tests' : null
+    let problem = total + skipped === 0 ? 'ran no tests' : null
+    if (file.hasTimedOut) problem = describeHang(running)
+    else if (error) problem = describe(error) + (running ? ` in ${running}` : '')
     file.counts = { passed, failed: problem === null ? 0 : Math.max(total - passed, 1), skipped }
     if (problem === null) return
     this.fail(`${file.path}: ${problem}`)
@@ -101,6 +114,7 @@ export class Report {
       path,
       output: '',
       durationMs: 0,
+      hasTimedOut: false,
       counts: { passed: 0, failed: 0, skipped: 0 },
     }
     this.#files.set(path, file)
@@ -110,5 +124,12 @@ export class Report {
 
 const describe = ({ message, exitCode, signal }: FileError): string =>
   (signal ?? exitCode) ? `ended with ${signal ?? exitCode}` : message
+
+function describeHang(running: string | undefined): string {
+  if (running === undefined) return 'hangs before its first test'
+  return running === ''
+    ? 'hangs after its last test. Close what the tests have opened'
+    : `hangs in ${running}`
+}
 
 const seconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`.padStart(8)

@@ -2,24 +2,27 @@
 
 import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
+import { waitUntil } from '../../test/support/wait-until.ts'
 import { markedProcesses, untilEnded } from './processes.ts'
 import { limitMs, outputOf, startRun } from './run.test-support.ts'
 
-test('a file that hangs is ended at its time limit, even if it keeps the processor busy', async () => {
-  const output = await outputOf(startRun(3000, 'hanging', 'busy', 'open-handle'))
+test('a file that hangs is stopped and its test is named, even if it keeps the CPU busy', async () => {
+  const output = await outputOf(startRun(10_000, 'hanging', 'busy', 'open-handle'))
   is(output.match(/This file has reached its timeout and gets SIGTERM/g)?.length, 3)
+  match(output, 'FAIL scripts/test/fixtures/hanging.ts: hangs in the test "hangs"\n')
+  match(output, 'FAIL scripts/test/fixtures/busy.ts: hangs in the test "spins"\n')
+  match(output, 'FAIL scripts/test/fixtures/open-handle.ts: hangs after its last test')
+  is(output.includes('<running>'), false)
   match(output, /, 3 failed\n$/)
 })
 
 /** Waits until the fixture has started its daemon. Returns the mark with which `markedProcesses` finds the run. */
 async function untilDaemonRuns(run: ChildProcess): Promise<string> {
   const mark = `${process.env['QUORATE_TEST_RUN'] ?? ''}/${run.pid}-`
-  for (const endMs = performance.now() + limitMs; performance.now() < endMs; await sleep(200))
-    if (markedProcesses(mark).some(({ command }) => command === 'sleep 300')) return mark
-  throw new Error('The fixture has started no daemon.')
+  await waitUntil(() => markedProcesses(mark).some(({ command }) => command === 'sleep 300'))
+  return mark
 }
 
 for (const signal of ['SIGINT', 'SIGKILL'] as const)

@@ -2,6 +2,7 @@
 
 import { test } from 'uvu'
 import { is, match } from 'uvu/assert'
+import { startsDaemons } from './files.ts'
 import { limitMs, outputOf, startRun } from './run.test-support.ts'
 
 test('valid files pass, and skipped tests are counted but do not fail', async () => {
@@ -38,6 +39,17 @@ test('each of the faulty fixtures fails, and the output says why', async () => {
   is(output.includes('reached its timeout'), false)
   match(output, new RegExp(`, ${Object.keys(faulty).length} failed\\n$`))
   is(run.exitCode, 1)
+})
+
+test('files that start daemons run before all others, and not beside them', async () => {
+  const output = await outputOf(startRun(limitMs, 'passing', 'on-daemons'))
+  match(output, /^ok .*on-daemons\.ts\nok .*passing\.ts\n/)
+})
+
+test('a file counts as starting daemons also if only its imports do', () => {
+  for (const path of ['test/daemons/daemons.test.ts', 'test/deploy/deploy.long.test.ts'])
+    is(startsDaemons(path), true)
+  is(startsDaemons('test/services/connection.test.ts'), false)
 })
 
 test.run()

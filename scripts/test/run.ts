@@ -3,6 +3,7 @@
 import { once, setMaxListeners } from 'node:events'
 import { availableParallelism } from 'node:os'
 import { run, type TestsStream } from 'node:test'
+import { startsDaemons } from './files.ts'
 import { endProcesses, markedProcesses, markProcesses, untilEnded } from './processes.ts'
 import { type Counts, Report } from './report.ts'
 
@@ -21,8 +22,6 @@ export async function runTests(files: readonly string[], options: RunOptions = {
   const mark = markProcesses()
   const interrupted = endOnSignal(mark)
   const report = new Report(files.length)
-  // One more than there are processors, since tests with daemons spend most of their time waiting.
-  const concurrency = availableParallelism() + 1
   const setup = (stream: TestsStream): void => {
     stream
       .on('test:dequeue', ({ name }) => limitTime(name, mark, options, report))
@@ -37,8 +36,17 @@ export async function runTests(files: readonly string[], options: RunOptions = {
         if (!interrupted.aborted) report.judge(name, details.error)
       })
   }
-  const stream = run({ files: [...files], concurrency, signal: interrupted, setup }).resume()
-  await once(stream, 'end')
+  const cores = availableParallelism()
+  const onDaemons = files.filter(startsDaemons)
+  const phases = [
+    // Corosync takes a node that gets no CPU time for dead. So each of these files has a core, and no other test runs.
+    { files: onDaemons, concurrency: cores },
+    // One more than there are cores, since tests spend some of their time waiting.
+    { files: files.filter((file) => !onDaemons.includes(file)), concurrency: cores + 1 },
+  ]
+  for (const phase of phases)
+    if (phase.files.length > 0 && !interrupted.aborted)
+      await once(run({ ...phase, signal: interrupted, setup }).resume(), 'end')
   for (const { command } of await untilEnded(mark, options.leftoversMs ?? 30_000))
     report.fail(`left running by a test: ${command}`)
   await endProcesses(mark)
@@ -51,7 +59,7 @@ function limitTime(file: string, mark: string, { timeoutMs = 900_000 }: RunOptio
   const end = (signal: NodeJS.Signals): void => {
     for (const { pid, command } of markedProcesses(mark)) {
       if (!command.endsWith(file)) continue
-      report.addOutput(file, `\nThis file has reached its timeout and gets ${signal}.\n`)
+      report.timeOut(file, signal)
       process.kill(pid, signal)
     }
   }

@@ -5,6 +5,7 @@
 // `hooks.mjs` resolves `uvu` to this file in a test run. `paths` in tsconfig.json does so for a file that runs directly.
 
 import * as uvu from '../../node_modules/uvu/dist/index.mjs'
+import { isTestFile } from './hooks.mjs'
 
 const problems = []
 /** Names of the suites that still need a call of `run()`. */
@@ -21,12 +22,23 @@ function endAfterTests() {
   })
 }
 
+/** Tells `report.ts` what runs. It must know beforehand, because a test in an endless loop can print nothing. */
+async function announce(what, work) {
+  if (!isTestFile) return work()
+  process.stdout.write(`<running>${what}</running>`)
+  try {
+    await work()
+  } finally {
+    process.stdout.write('<running></running>')
+  }
+}
+
 function strict(suite, name) {
   const declare = (add) => (title, handler) => {
     waiting.set(suite, name)
     add(title, async (context) => {
       try {
-        await handler(context)
+        await announce(`the test "${title}"`, () => handler(context))
       } catch (error) {
         endAfterTests()
         throw isPrintable(error) ? error : new Error(`${error?.stack ?? error}`)
@@ -37,7 +49,7 @@ function strict(suite, name) {
     waiting.set(suite, name)
     add(async (context) => {
       try {
-        await handler(context)
+        await announce(`the hook ${name}.${kind}`, () => handler(context))
       } catch (error) {
         endAfterTests()
         problems.push(`${name}.${kind} failed: ${error?.stack ?? error}`)
