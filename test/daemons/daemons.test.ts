@@ -1,7 +1,7 @@
-// The only tests on real Corosync daemons that `npm test` runs. The suites share one cluster, because starting one
-// takes seconds. You can also run a single suite: node --import tsx --conditions=@quorate/source test/daemons/serve.ts
+// `npm test` runs two files on real Corosync daemons, side by side: this one and serve.test.ts. Both should take about
+// equally long, because all other tests wait for them. The suites share one cluster, because starting one takes seconds.
+// You can also run a single suite: node --import tsx --conditions=@quorate/source test/daemons/worker-end.ts
 
 import './worker-end.ts'
 import './transport-contract.ts'
 import './replica-faults.ts'
-import './serve.ts'
