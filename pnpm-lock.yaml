@@ -344,6 +344,9 @@ importers:
 
   packages/testkit:
     dependencies:
+      '@quorate/client':
+        specifier: workspace:*
+        version: link:../client
       '@quorate/cmap-config':
         specifier: workspace:*
         version: link:../cmap-config
@@ -353,6 +356,9 @@ importers:
       '@quorate/server':
         specifier: workspace:*
         version: link:../server
+      pino:
+        specifier: 10.4.0
+        version: 10.4.0
       tsx:
         specifier: 4.23.15
         version: 4.23.15

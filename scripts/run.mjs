@@ -16,6 +16,7 @@ const programs = {
   coverage: 'scripts/coverage.ts',
   bench: 'scripts/bench.ts',
   simulate: 'scripts/simulate.ts',
+  'simulate:services': 'scripts/simulate-services.ts',
   nemesis: 'scripts/nemesis.ts',
   golden: 'services/quorate/golden/record.ts',
   docs: 'scripts/docs.ts',

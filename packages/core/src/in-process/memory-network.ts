@@ -46,7 +46,7 @@ interface MemoryNode extends Node {
 export class MemoryNetwork {
   readonly #nodes: ReadonlyMap<number, MemoryNode>
   readonly #options: ChannelOptions
-  readonly #automatic: boolean
+  readonly #schedule: NonNullable<MemoryNetworkOptions['schedule']>
   readonly #choose: (count: number) => number
   readonly #voteLock = new MemoryVoteLock()
   #components: readonly (readonly number[])[]
@@ -71,7 +71,7 @@ export class MemoryNetwork {
   constructor(options: MemoryNetworkOptions) {
     const complete = completeNetworkOptions(options)
     this.#options = complete
-    this.#automatic = complete.schedule === 'automatic'
+    this.#schedule = complete.schedule
     this.#choose = complete.choose ?? ((count) => this.#turn++ % count)
     const votesOf = (nodeids: readonly number[]) =>
       nodeids.reduce((sum, nodeid) => sum + (complete.votes[nodeid] ?? 1), 0)
@@ -281,9 +281,10 @@ export class MemoryNetwork {
   }
 
   #wake(): void {
-    if (!this.#automatic || this.#scheduled) return
+    if (this.#schedule === 'manual' || this.#scheduled) return
     this.#scheduled = true
-    setImmediate(() => {
+    const schedule = this.#schedule === 'automatic' ? setImmediate : this.#schedule
+    schedule(() => {
       this.#scheduled = false
       if (this.#rotate()) this.#wake()
     })
@@ -378,8 +379,11 @@ export interface MemoryNetworkOptions {
   readonly nodes: readonly number[]
   /** Number of votes by node id. Default: 1. */
   readonly votes?: Readonly<Record<number, number>>
-  /** With `'manual'`, only `step` and `drain` deliver events. Default: `'automatic'`. */
-  readonly schedule?: 'automatic' | 'manual'
+  /**
+   * With `'manual'`, only `step` and `drain` deliver events. A function receives each rotation of the token, and calls it
+   * when it likes. Default: `'automatic'`, a rotation in each turn of the event loop.
+   */
+  readonly schedule?: 'automatic' | 'manual' | ((rotate: () => void) => void)
   /** Chooses one of `count` possible steps, and returns its index, from 0 on. By default, the steps take turns. */
   readonly choose?: (count: number) => number
   /** How many messages of a channel may wait to be ordered. At this limit, `send` returns false. Default: 1,024. */
@@ -410,7 +414,7 @@ function completeNetworkOptions(options: MemoryNetworkOptions) {
   if (typeof votes !== 'object' || votes === null)
     bad(`votes must be an object with a number for each node id (got ${inspect(votes)})`)
   for (const [nodeid, count] of Object.entries(votes)) checkNumber(`votes[${nodeid}]`, count, 0)
-  checkChoice('MemoryNetwork: schedule', schedule, ['automatic', 'manual'])
+  if (typeof schedule !== 'function') checkChoice('MemoryNetwork: schedule', schedule, ['automatic', 'manual'])
   checkChoice('MemoryNetwork: quorum', quorum, ['before', 'after'])
   if (choose !== undefined && typeof choose !== 'function') bad('choose must be a function')
   checkNumber('queueMessagesMax', queueMessagesMax, 1)

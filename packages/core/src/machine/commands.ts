@@ -127,11 +127,20 @@ export class CommandBatch implements CommandSource {
  * @throws {QuorateError} `Malformed`: a command is damaged
  */
 export function* commandsOf(body: Pick<CommandsBody, 'commands' | 'count'>, version = 0): Generator<Command> {
+  for (const { name, input } of callsOf(body, version)) yield { name, input }
+}
+
+/** Like `commandsOf`, with the name of each command's caller, if it has one. */
+export function* callsOf(
+  body: Pick<CommandsBody, 'commands' | 'count'>,
+  version: number,
+): Generator<Command & { readonly caller: string | undefined }> {
   const batch = new CommandBatch(body.commands, body.count, 0, body.count, version)
   for (let place = 0; place < batch.count; place++) {
     batch.read(place)
-    const { name, input } = readCaller(batch.name, batch.input) ?? batch
-    yield withoutKey({ name: name ?? '', input })
+    const called = readCaller(batch.name, batch.input)
+    const { name, input } = called ?? batch
+    yield { ...withoutKey({ name: name ?? '', input }), caller: called?.caller.name }
   }
 }
 

@@ -8,7 +8,7 @@ import { digestOf } from '../digest.ts'
 import type { Index } from '../model/entry.ts'
 import type { GroupId } from '../model/group.ts'
 import type { Process } from '../model/identity.ts'
-import { commandsOf } from './commands.ts'
+import { callsOf } from './commands.ts'
 import type { EntryContext } from './context.ts'
 import { frozenCopy } from './data/frozen-copy.ts'
 import { estimateBytes } from './data/size.ts'
@@ -44,6 +44,8 @@ export interface HistoryRecord {
   readonly input: unknown
   /** The process that submitted the command; `null` for all other records. */
   readonly origin: Process | null
+  /** `ctx.caller.name`; missing if the command has no caller. */
+  readonly caller?: string
   readonly outcome: RecordOutcome
 }
 
@@ -332,15 +334,14 @@ export class HistoryLog {
   /** Returns what an entry did, without the commands of Quorate itself. */
   recordsOf(calls: readonly Calls[], version: number): HistoryRecord[] {
     return calls.flatMap(({ phase, origin, commands, responses, errors }) =>
-      [...commandsOf({ commands, count: responses.length }, version)].flatMap(
-        ({ name: fullName, input }, place) => {
+      [...callsOf({ commands, count: responses.length }, version)].flatMap(
+        ({ name: fullName, input, caller }, place) => {
           const response = responses[place]
           if (response === notCalled || isReserved(fullName)) return []
           const end = this.#hasParts ? fullName.indexOf('/') : -1
           const [part, name] = [end < 0 ? null : fullName.slice(0, end), fullName.slice(end + 1)]
-          return [
-            { kind: kinds[phase], part, name, input, origin, outcome: outcomeOf(response, errors[place]) },
-          ]
+          const outcome = outcomeOf(response, errors[place])
+          return [{ kind: kinds[phase], part, name, input, origin, outcome, ...(caller !== undefined && { caller }) }]
         },
       ),
     )

@@ -66,6 +66,8 @@ export interface NodeOptions extends AccessOptions {
   readonly acceptHistory?: ReplicaOptions['acceptHistory']
   /** As in `openReplica`. They become the defaults of the settings `limits.*` and `timeouts.*`. */
   readonly bounds?: Pick<ReplicaOptions, 'limits' | 'timeouts'>
+  /** As in `openReplica`. */
+  readonly clock?: ReplicaOptions['clock']
   /** Name of the node in the status. Default: the host name. */
   readonly name?: string | undefined
   /** Limits of the entries and past states that the page shows. Default: `defaultHistoryLimits`. */
@@ -191,6 +193,7 @@ async function open<M extends Machine>(
       acceptHistory,
       history,
       signal,
+      clock: options.clock,
       ...options.bounds,
     }),
   )

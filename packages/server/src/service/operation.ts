@@ -119,6 +119,8 @@ interface AnyOptions extends OperationOptions<unknown>, CommandOptions<Machine, 
 
 export interface RunOperation extends AnyOptions, Runner<Call, unknown, unknown> {
   readonly kind: 'commands' | 'queries'
+  /** True if the operation only submits the command with its own name. */
+  readonly isShorthand?: true
 }
 
 export interface WatchOperation extends AnyOptions, Opener<WatchCall, unknown, Feed<unknown> | Followed> {

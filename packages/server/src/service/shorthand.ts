@@ -110,6 +110,7 @@ function expandCommand(machine: Machine | undefined, name: string, entry: unknow
     kind: 'commands',
     role: checkRoleName(`commands.${name}`, rule.role),
     input,
+    isShorthand: true,
     run: (parsed, { submit }) => Reflect.get(submit, name)(parsed),
   }
 }
@@ -153,6 +154,7 @@ const knownOptions: Readonly<Record<Kind, readonly (keyof RunOperation | keyof W
     'audit',
     'inputBytesMax',
     'survivesCredential',
+    'isShorthand',
   ],
   queries: [...commonOptions, 'run', 'waits', 'admitsAllUsers'],
   watches: [...commonOptions, 'open', 'worksWithoutMajority'],

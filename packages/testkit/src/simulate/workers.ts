@@ -1,10 +1,17 @@
 import { type ChildProcess, fork, type Serializable } from 'node:child_process'
 import { once } from 'node:events'
 
+/** A process can have two copies of this module, so the mark is global. */
+const workerMark = Symbol.for('quorate.simulationWorker')
+
+/** Whether this process only plays simulations. */
+export const isWorker = (): boolean => workerMark in globalThis
+
 /** Called in a worker: performs the jobs that it receives, one after the other. */
 export function serveJobs<Job, Result extends Serializable>(
   perform: (job: Job) => Result | Promise<Result>,
 ): void {
+  Reflect.set(globalThis, workerMark, true)
   // The callback prevents an error if the parent has ended.
   process.on('message', async (job: Job) =>
     process.send?.(await perform(job), undefined, undefined, () => {}),

@@ -1,7 +1,7 @@
 import { type Clock, MemoryDisk, MemoryNetwork, type Storage, type Transport } from '@quorate/core'
 import { Random } from '../simulate/world/random.ts'
 import { VirtualClock } from './clock.ts'
-import { VirtualProcess } from './process.ts'
+import { type ClusterClock, VirtualProcess } from './process.ts'
 
 /** Virtual time in ms within which services must start or close. */
 const waitMsMax = 600_000
@@ -56,8 +56,8 @@ interface Node<Service> {
  * await cluster.repair()
  * await cluster.close()
  */
-export class VirtualCluster<Service extends { close(): Promise<void> }> {
-  readonly clock: VirtualClock = new VirtualClock()
+export class VirtualCluster<Service extends { close(): Promise<void> }, Time extends ClusterClock = VirtualClock> {
+  readonly clock: Time
   readonly network: MemoryNetwork
   readonly #nodes: readonly Node<Service>[]
   readonly #options: Required<VirtualClusterOptions<Service>>
@@ -68,14 +68,15 @@ export class VirtualCluster<Service extends { close(): Promise<void> }> {
   static async start<Service extends { close(): Promise<void> }>(
     options: VirtualClusterOptions<Service>,
   ): Promise<VirtualCluster<Service>> {
-    const cluster = new VirtualCluster(options)
+    const cluster = new VirtualCluster(options, new VirtualClock(), new MemoryNetwork({ nodes: options.nodes }))
     await cluster.repair()
     return cluster
   }
 
-  private constructor(options: VirtualClusterOptions<Service>) {
+  protected constructor(options: VirtualClusterOptions<Service>, clock: Time, network: MemoryNetwork) {
     this.#options = { seed: 1, driftMax: 0, ...options }
-    this.network = new MemoryNetwork({ nodes: options.nodes })
+    this.clock = clock
+    this.network = network
     this.#nodes = options.nodes.map((nodeid) => ({ nodeid, disk: new MemoryDisk(), running: null }))
     this.#random = new Random(this.#options.seed)
   }

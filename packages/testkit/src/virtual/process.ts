@@ -1,17 +1,28 @@
 // A process on virtual time, which a test can pause and kill, as SIGSTOP and SIGKILL do.
 
 import type { Clock, Transport, VoteLock } from '@quorate/core'
-import type { CancelTimer, Channel, HeldVote, TransportEvent } from '@quorate/core/ports'
+import type { CancelTimer, Channel, HeldVote } from '@quorate/core/ports'
 import type { Random } from '../simulate/world/random.ts'
+
+/** The clock of a cluster. */
+export interface ClusterClock extends Clock {
+  /** Resolves when this much virtual time has passed. */
+  advance(ms: number): Promise<void>
+  /** Gives an event of a process its own turn of the event loop. Without it, events run immediately. */
+  runIn?(process: VirtualProcess, event: () => void): void
+}
 
 /** The clock and transport of one process. While it is paused, time goes on, but no timers and messages reach it. */
 export class VirtualProcess implements Clock {
   readonly nodeid: number
-  readonly #clock: Clock
+  /** As in `Clock`. Only the process of a simulated service has it. */
+  readonly stopwatchMs?: () => number
+  readonly #clock: ClusterClock
   readonly #rate: number
   readonly #killed: (channel: Channel) => void
   readonly #channels = new Set<Channel>()
-  readonly #votes: HeldVote[] = []
+  /** Free what the process holds when it is killed. */
+  readonly #releases: (() => unknown)[] = []
   /** Timers and events that wait while the process is paused. `null` while it runs. */
   #waiting: (() => void)[] | null = null
   #leapsMs = 0
@@ -21,11 +32,12 @@ export class VirtualProcess implements Clock {
    * @param rate how fast the clock of this process runs: 1.01 is 1 % too fast
    * @param killed called for each open channel when the process is killed
    */
-  constructor(nodeid: number, clock: Clock, rate: number, killed: (channel: Channel) => void) {
+  constructor(nodeid: number, clock: ClusterClock, rate: number, killed: (channel: Channel) => void) {
     this.nodeid = nodeid
     this.#clock = clock
     this.#rate = rate
     this.#killed = killed
+    if (clock.runIn !== undefined) this.stopwatchMs = () => this.monotonicMs()
   }
 
   /** True while the process is neither paused nor dead. */
@@ -44,7 +56,7 @@ export class VirtualProcess implements Clock {
   setTimer(delayMs: number, fire: () => void, keepsAlive?: boolean): CancelTimer {
     let isCancelled = false
     const deliver = () =>
-      this.#deliver(() => {
+      this.deliver(() => {
         if (!isCancelled) fire()
       })
     const cancel = this.#clock.setTimer(delayMs / this.#rate, deliver, keepsAlive)
@@ -68,15 +80,31 @@ export class VirtualProcess implements Clock {
     this.#waiting = null
     // Each of them can pause or kill the process again.
     while (waiting.length > 0)
-      for (const act of waiting.splice(random.below(Math.min(3, waiting.length)), 1)) this.#deliver(act)
+      for (const act of waiting.splice(random.below(Math.min(3, waiting.length)), 1)) this.deliver(act)
   }
 
   /** Stops the process, and releases its votes and memberships, as the operating system does. */
   kill(): void {
     this.#isDead = true
     this.#waiting = null
-    for (const vote of this.#votes) void vote.release()
+    for (const release of this.#releases.splice(0)) release()
     for (const channel of this.#channels) this.#killed(channel)
+  }
+
+  /** Calls `release` when the process is killed, or immediately if it is dead. */
+  onKill(release: () => unknown): void {
+    if (this.#isDead) release()
+    else this.#releases.push(release)
+  }
+
+  /** Returns a function that delivers events as `deliver` does, but always in order. */
+  openQueue(): (event: () => void) => void {
+    const events: (() => void)[] = []
+    const runOldest = (): void => events.shift()?.()
+    return (event) => {
+      events.push(event)
+      this.deliver(runOldest)
+    }
   }
 
   /** Wraps `transport`, so that its events, channels and votes follow the state of this process. */
@@ -90,14 +118,11 @@ export class VirtualProcess implements Clock {
   }
 
   async #join(transport: Transport, ...[group, listener]: Parameters<Transport['join']>): Promise<Channel> {
-    const events: TransportEvent[] = []
-    const channel = await transport.join(group, (event) => {
-      events.push(event)
-      // `continue` runs these callbacks in random order. Each delivers the oldest event, so events keep their order.
-      this.#deliver(() => listener(events.shift() as TransportEvent))
-    })
+    const deliver = this.openQueue()
+    const channel = await transport.join(group, (event) => deliver(() => listener(event)))
     this.#channels.add(channel)
     if (this.#isDead) this.#killed(channel)
+    await this.#resume()
     return {
       get self() {
         return channel.self
@@ -107,20 +132,32 @@ export class VirtualProcess implements Clock {
       close: async () => {
         this.#channels.delete(channel)
         await channel.close()
+        await this.#resume()
       },
     }
   }
 
   async #take(voteLock: VoteLock, ...[name, wait]: Parameters<VoteLock['take']>): Promise<HeldVote> {
     const vote = await voteLock.take(name, wait)
-    this.#votes.push(vote)
-    if (this.#isDead) void vote.release()
+    this.onKill(() => vote.release())
+    await this.#resume()
     return vote
   }
 
-  #deliver(act: () => void): void {
+  /** Runs an event of this process as soon as the process runs. A dead process drops it. */
+  deliver(event: () => void): void {
+    if (this.#clock.runIn === undefined) this.#run(event)
+    else this.#clock.runIn(this, () => this.#run(event))
+  }
+
+  /** Code that has waited for the network continues in this process, and not in the turn of the network. */
+  async #resume(): Promise<void> {
+    if (this.#clock.runIn !== undefined) await new Promise<void>((resolve) => this.deliver(resolve))
+  }
+
+  #run(event: () => void): void {
     if (this.#isDead) return
-    if (this.#waiting === null) act()
-    else this.#waiting.push(act)
+    if (this.#waiting === null) event()
+    else this.#waiting.push(event)
   }
 }

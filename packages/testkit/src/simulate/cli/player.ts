@@ -3,7 +3,7 @@
 import { extname } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { UsageError } from '@quorate/server/command-line'
-import { type SimulateOptions, SimulationFailure, type SimulationResult } from '../replicas/simulate.ts'
+import type { SimulateOptions, SimulationResult } from '../replicas/simulate.ts'
 import { serveJobs } from '../workers.ts'
 
 export interface SeedJob {
@@ -13,14 +13,14 @@ export interface SeedJob {
 
 export interface SeedResult {
   /** Counts of the run; missing if it failed, or did not start. */
-  readonly played?: Pick<SimulationResult, 'steps' | 'events'>
+  readonly played?: SimulationResult
   /** Describes the run that failed, or another error while the file was loaded or played. */
   readonly failure?: string
   /** Error message if the default export of the file is not a function. */
   readonly rejection?: string
 }
 
-type Play = (seeds: Required<Pick<SimulateOptions<unknown, unknown>, 'seed' | 'seeds'>>) => SimulationResult
+type Play = (seeds: Required<Pick<SimulateOptions<unknown, unknown>, 'seed' | 'seeds'>>) => SimulationResult | Promise<SimulationResult>
 
 async function load(file: string): Promise<Play> {
   if (['.ts', '.mts'].includes(extname(file))) (await import('tsx/esm/api')).register()
@@ -37,13 +37,13 @@ let loaded: Promise<Play> | undefined
 async function perform({ file, seed }: SeedJob): Promise<SeedResult> {
   try {
     loaded ??= load(file)
-    const { steps, events } = (await loaded)({ seed, seeds: 1 })
-    return { played: { steps, events } }
+    return { played: await (await loaded)({ seed, seeds: 1 }) }
   } catch (error) {
     if (error instanceof UsageError) return { rejection: error.message }
-    if (!(error instanceof SimulationFailure))
-      return { failure: error instanceof Error ? String(error.stack) : String(error) }
-    return { failure: `Seed ${seed} fails. To play it again: --seed ${seed}\n${error.message}` }
+    // The message of a failed run has its trace. The file may have its own copy of the class.
+    const { name, message, stack = `${error}` } = Object(error) as Partial<Error>
+    const text = name === 'SimulationFailure' ? message : stack
+    return { failure: `Seed ${seed} fails. To play it again: --seed ${seed}\n${text}` }
   }
 }
 

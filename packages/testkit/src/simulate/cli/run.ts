@@ -2,16 +2,11 @@
 
 import { existsSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
-import { extname, resolve } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { createCli, Option, runCli, UsageError, wholeNumber } from '@quorate/server/command-line'
 import type { ReplicaEventKind } from '../replicas/census.ts'
-import { runJobs } from '../workers.ts'
 import type { WorldEventKind } from '../world/statistics.ts'
-import type { SeedJob, SeedResult } from './player.ts'
+import { playSeeds } from './run-simulation.ts'
 
-/** Path of the workers' script. Its extension is that of this file: `.ts`, or `.js` after a build. */
-const player = fileURLToPath(new URL(`./player${extname(import.meta.url)}`, import.meta.url))
 const progressMs = 5000
 
 const notes = `
@@ -19,6 +14,8 @@ FILE is a .js, .mjs, .ts or .mts file whose default export plays the seeds that 
 
   import { simulate } from '@quorate/testkit'
   export default (seeds) => simulate(machine, { ...seeds, client, invariant })
+
+For a whole service with its clients, it calls simulateService instead.
 
 Exit code 0: all runs passed.
 1: a run has failed. The output names its seed, and the shortest failing run that was found.
@@ -36,7 +33,7 @@ export async function run(args: readonly string[]): Promise<number> {
   let exitCode = 0
   const cli = createCli(
     'quorate-simulate',
-    'Plays simulated runs of your machine, on all cores, until one fails.',
+    'Plays simulated runs of your machine or service, on all cores, until one fails.',
   )
     .argument('<file>', 'module that simulates the machine')
     .option('--seeds <n>', 'number of runs', wholeNumber({ min: 1 }), 1000)
@@ -58,36 +55,23 @@ export async function run(args: readonly string[]): Promise<number> {
 }
 
 async function play({ file, seeds, from, jobs, verbose }: SimulateArguments): Promise<number> {
-  const failures: string[] = []
-  const events: Record<string, number> = {}
   const beganAt = performance.now()
   let runs = 0
-  let steps = 0
   const progress = (): string => {
     const speed = (1000 * runs) / (performance.now() - beganAt)
     return `${runs} of ${seeds} seeds, ${speed.toFixed(1)} a second`
   }
-  /** Yields the jobs for all seeds, but none after a run has failed. */
-  function* jobsLeft(): Generator<SeedJob> {
-    for (let seed = from; seed < from + seeds && failures.length === 0; seed++)
-      yield { file: resolve(file), seed }
-  }
   const timer = setInterval(() => console.error(progress()), progressMs)
-  try {
-    await runJobs<SeedJob, SeedResult>(player, jobsLeft(), jobs, ({ played, failure, rejection }) => {
-      if (rejection !== undefined) throw new UsageError(rejection)
-      runs += 1
-      steps += played?.steps ?? 0
-      for (const [kind, times] of Object.entries(played?.events ?? {}))
-        events[kind] = (events[kind] ?? 0) + times
-      if (failure !== undefined) failures.push(failure)
-    })
-  } finally {
-    clearInterval(timer)
-  }
-  const seen = verbose ? details(events) : overview(events)
+  const { total, failures } = await playSeeds(file, { seeds, seed: from, jobs }, (count) => {
+    runs = count
+  }).finally(() => clearInterval(timer))
+  // Only `simulate` counts the events of the overview.
+  const seen = verbose || !('write confirmed' in total.events) ? details(total.events) : overview(total.events)
+  const commands = Object.entries(total.commands).map(
+    ([name, { submitted, succeeded }]) => `${String(succeeded).padStart(12)}  of ${submitted} calls of ${name} have succeeded`,
+  )
   const end = failures.length > 0 ? 'and a failure' : 'all well'
-  console.log([...seen, ...failures, `${progress()}, ${steps} steps, ${end}`].join('\n'))
+  console.log([...seen, ...commands, ...failures, `${progress()}, ${total.steps} steps, ${end}`].join('\n'))
   return failures.length > 0 ? 1 : 0
 }
 
@@ -121,6 +105,6 @@ function overview(events: Readonly<Record<string, number>>): string[] {
 
 /** Returns a line for each kind of event that occurred, including those of the protocol. */
 function details(events: Readonly<Record<string, number>>): string[] {
-  const occurred = Object.entries(events).filter(([, times]) => times > 0)
+  const occurred = Object.entries(events).filter(([, times]) => times > 0).sort()
   return occurred.map(([kind, times]) => `${String(times).padStart(12)}  ${kind}`)
 }

@@ -1,3 +1,4 @@
+import type { CommandCounts } from '../command-counts.ts'
 import { QuorateError } from '@quorate/core'
 import type { Machine } from '@quorate/core/simulation'
 import { type Plan, shrink } from '../run.ts'
@@ -42,6 +43,9 @@ export interface SimulationResult {
   readonly steps: number
   /** How often each kind of event occurred. */
   readonly events: Readonly<Record<string, number>>
+  readonly commands: CommandCounts
+  /** The option with this name. */
+  readonly neverSucceeds: readonly string[]
 }
 
 const traceLines = 60
@@ -109,7 +113,7 @@ export function simulate<State, Commands, Previous = undefined>(
       events[kind] = (events[kind] ?? 0) + times
   }
   if (lastUpgrade !== undefined && !hasSwitched) throw untestedUpgrade(machine, lastUpgrade)
-  return { seeds, steps, events }
+  return { seeds, steps, events, commands: {}, neverSucceeds: [] }
 }
 
 const isUpgrade = ({ previous }: Machine, { upgrade }: RunsOptions, seed: number): boolean =>

@@ -1,0 +1,105 @@
+// The faults of a simulated service. Each leaves a majority reachable, and is over when its promise resolves.
+
+import type { Service } from '@quorate/server'
+import type { VirtualProcess } from '../process.ts'
+import type { ServiceCluster } from './service-cluster.ts'
+
+export interface FaultContext {
+  readonly cluster: ServiceCluster
+  /** The node that the fault hits, if it hits one. */
+  readonly nodeid: number
+  /** The client that the fault hits, if it hits one. */
+  readonly client: VirtualProcess
+  /** Waits for a random time of up to `ms`, or much longer in a harsh run. */
+  last(ms: number): Promise<void>
+  /** Lets the callers act many times concurrently. */
+  burst(): void
+  readonly upgrade: Service | undefined
+}
+
+interface Fault {
+  /** Faults of a `node` and of the `ring` need a repair, and never overlap. */
+  readonly target: 'node' | 'ring' | 'client' | 'all'
+  cause(context: FaultContext): Promise<void> | void
+}
+
+/** Statuses with which proxies report their own trouble. Cloudflare uses 521. */
+const proxyStatuses = [404, 429, 500, 502, 503, 521]
+
+const onNode = (cause: (context: FaultContext) => unknown, ms: number): Fault => ({
+  target: 'node',
+  async cause(context) {
+    await cause(context)
+    await context.last(ms)
+  },
+})
+
+const onConnections = (cause: (socket: ReturnType<ServiceCluster['listConnections']>[number], cluster: ServiceCluster) => void): Fault => ({
+  target: 'client',
+  cause({ cluster, client }) {
+    for (const socket of cluster.listConnections(client)) if (!cluster.random.oneIn(4)) cause(socket, cluster)
+  },
+})
+
+export type ServiceFault =
+  | 'crash' | 'restart' | 'pause' | 'power-loss' | 'partition' | 'stall' | 'burst' | 'upgrade' | 'reset' | 'silence' | 'delay' | 'proxy-errors' | 'client-pause'
+
+export const faults: Readonly<Record<ServiceFault, Fault>> = {
+  /** SIGKILL for a node. */
+  crash: onNode(({ cluster, nodeid }) => cluster.kill(nodeid), 10_000),
+  restart: onNode(({ cluster, nodeid }) => cluster.closeService(nodeid), 5_000),
+  /** systemd's watchdog ends a longer pause. */
+  pause: onNode(({ cluster, nodeid }) => cluster.pause(nodeid), 10_000),
+  'power-loss': onNode(({ cluster, nodeid }) => cluster.powerOff(nodeid), 10_000),
+  partition: onNode(({ cluster, nodeid }) => cluster.isolate(nodeid), 30_000),
+  /** As after the death of a host that does not run the service. */
+  stall: {
+    target: 'ring',
+    async cause({ cluster }) {
+      await cluster.stall()
+      cluster.network.reform(cluster.nodes)
+    },
+  },
+  burst: { target: 'all', cause: ({ burst }) => burst() },
+  /** Installs the next build on one node after the other. */
+  upgrade: {
+    target: 'ring',
+    async cause({ cluster, upgrade }) {
+      for (const nodeid of cluster.nodes) {
+        await cluster.repair()
+        cluster.note(`fault: upgrade of node ${nodeid}`)
+        await cluster.install(nodeid, upgrade as Service)
+        await cluster.repair()
+        await cluster.clock.advance(3_000)
+      }
+    },
+  },
+  reset: onConnections((socket) => socket.reset()),
+  /** Loses the requests, the responses or both, for good. */
+  silence: onConnections((socket, { random }) => {
+    for (const end of random.pick([[socket], [socket.peer], [socket, socket.peer]])) if (end) end.isMuted = true
+  }),
+  /** The requests or the responses arrive up to 20 s late, long after the client has sent them elsewhere. */
+  delay: onConnections((socket, { random, clock }) => {
+    const end = random.pick([socket, socket.peer])
+    if (end) end.arrivalMs = Math.max(end.arrivalMs, clock.monotonicMs() + random.below(20_000))
+  }),
+  'proxy-errors': {
+    target: 'all',
+    async cause({ cluster, last }) {
+      const { random, balancer, proxies } = cluster
+      const failing = [balancer, random.pick(proxies)]
+      for (const proxy of failing) proxy.fail(random.pick(proxyStatuses))
+      await last(3_000)
+      for (const proxy of failing) proxy.failure = null
+    },
+  },
+  'client-pause': {
+    target: 'client',
+    async cause({ cluster, client, last }) {
+      client.pause()
+      await last(4_500)
+      client.continue(cluster.random)
+    },
+  },
+}

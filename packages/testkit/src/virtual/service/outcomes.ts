@@ -1,0 +1,96 @@
+// Compares what the callers were told with what the group has applied.
+
+import { type OnceOptions, ServiceError } from '@quorate/client'
+import type { HistoryRecord, Replica } from '@quorate/core'
+import type { Service } from '@quorate/server'
+import type { CommandCounts } from '../../simulate/command-counts.ts'
+
+interface Calls {
+  submitted: number
+  succeeded: number
+  /** Calls that have failed with the outcome `unapplied`. */
+  unapplied: number
+  /** True if a call has had an `idempotencyKey`, so that several may stand for one command. */
+  hasOwnKeys: boolean
+}
+
+/** A command whose reducer has succeeded. */
+export interface AppliedCommand extends Pick<HistoryRecord, 'input'> {
+  /** `undefined` if no client has called it. */
+  readonly caller: string | undefined
+  /** That of a part is named `PART/NAME`. */
+  readonly name: string
+}
+
+function isPlainCommand({ mounts }: Service, path: string): boolean {
+  return mounts.some(({ part, versions }) => {
+    const prefix = part === null ? '' : `${part}/`
+    const found = versions.map(({ operations }) => operations.get(`commands/${path.slice(prefix.length)}`))
+    return path.startsWith(prefix) && found.some(Boolean) && found.every((each) => each === undefined || (each.kind === 'commands' && each.isShorthand && !each.idempotent))
+  })
+}
+
+export class Outcomes {
+  /** By operation. That of a part is named `PART/NAME`. */
+  readonly #calls = new Map<string, Calls>()
+  /** The successful commands of each entry. All replicas report the same. */
+  readonly #applied = new Map<number, readonly AppliedCommand[]>()
+
+  get applied(): AppliedCommand[] {
+    return [...this.#applied].sort(([a], [b]) => a - b).flatMap(([, commands]) => commands)
+  }
+
+  get counts(): CommandCounts {
+    return Object.fromEntries([...this.#calls].map(([name, { submitted, succeeded }]) => [name, { submitted, succeeded }]))
+  }
+
+  /** Returns a `submit` that counts its calls. */
+  wrap<Submit extends object>(submit: Submit, prefix: string): Submit {
+    return new Proxy(submit, {
+      get: (_, name) => {
+        const call = Reflect.get(submit, name) as ((input: unknown, options?: OnceOptions) => Promise<unknown>) | undefined
+        return call && ((input: unknown, options?: OnceOptions) => this.#count(prefix + String(name), call(input, options), options))
+      },
+    })
+  }
+
+  /** @param onState receives the state after each entry */
+  follow({ history }: Replica, onState: (state: unknown) => void): void {
+    history.follow(({ entries }) => {
+      for (const { index, records, state } of entries) {
+        const done = records.filter(({ kind, outcome }) => kind === 'command' && outcome.status === 'done')
+        if (done.length > 0) this.#applied.set(index, done.map(({ part, name, input, caller }) => ({ name: part === null ? name : `${part}/${name}`, input, caller })))
+        onState(state)
+      }
+    })
+  }
+
+  /**
+   * Returns a violation if a command was applied more often than its calls allow, or less often than they were confirmed.
+   * An operation in the long form may submit any command, so it is left out.
+   */
+  findViolation(service: Service): string | undefined {
+    const { applied } = this
+    for (const [name, { submitted, succeeded, unapplied, hasOwnKeys }] of this.#calls) {
+      const times = applied.filter((each) => each.name === name && each.caller !== undefined).length
+      if (!hasOwnKeys && isPlainCommand(service, name) && (times < succeeded || times > submitted - unapplied))
+        return `The group has applied '${name}' ${times} times. But of its ${submitted} calls, ${succeeded} have succeeded, and ${unapplied} have failed as 'unapplied'`
+    }
+    return undefined
+  }
+
+  async #count(name: string, call: Promise<unknown>, options?: OnceOptions): Promise<unknown> {
+    const calls = this.#calls.get(name) ?? { submitted: 0, succeeded: 0, unapplied: 0, hasOwnKeys: false }
+    this.#calls.set(name, calls)
+    calls.submitted += 1
+    calls.hasOwnKeys ||= options?.idempotencyKey !== undefined
+    try {
+      const result = await call
+      calls.succeeded += 1
+      return result
+    } catch (error) {
+      if (error instanceof ServiceError && error.outcome === 'unapplied') calls.unapplied += 1
+      throw error
+    }
+  }
+}

@@ -1,0 +1,215 @@
+// A `VirtualCluster` whose nodes are whole servers, with clients in their own processes. All run unchanged code.
+
+import { type Machine, MemoryNetwork } from '@quorate/core'
+import { type NodeOptions, type OpenNode, openNode, type Service } from '@quorate/server'
+import { pino } from 'pino'
+import { mixSeeds, Random } from '../../simulate/world/random.ts'
+import { VirtualCluster, type VirtualPorts } from '../cluster.ts'
+import type { VirtualProcess } from '../process.ts'
+import { EventLoop } from './event-loop.ts'
+import { replaceGlobals, type World } from './globals.ts'
+import { ReverseProxy } from './proxy.ts'
+import { Tcp, type VirtualSocket } from './tcp.ts'
+
+export interface ServiceClusterOptions<M extends Machine = Machine> {
+  /** Determines everything that is random. Default: 1. */
+  readonly seed?: number
+  /** How long the ring stalls when a host dies, in milliseconds. The TTL of leases follows it. Default: 2,500. */
+  readonly failureDetectionMs?: number
+  /** Options of each node. Unless `insecure` is set, clients need a token. */
+  readonly node?: Pick<NodeOptions, 'insecure' | 'limits' | 'bounds' | 'history'>
+  /** Called in a node's process after each of its starts. */
+  readonly onStart?: (node: OpenNode<M>, nodeid: number) => void
+}
+
+/** How a client reaches the nodes: directly, through a proxy in front of each, or through one balancer. */
+export const ways = ['direct', 'proxies', 'balancer'] as const
+export type Way = (typeof ways)[number]
+
+const nodes: readonly number[] = [1, 2, 3]
+const portOf = (nodeid: number): number => 8080 + nodeid
+
+/** Time of one rotation of Corosync's token, in milliseconds. */
+const rotationMs = 1
+
+/** Interval of the balancer's health checks, in milliseconds. */
+const healthCheckMs = 2_000
+
+/** The ring of the cluster. While it stalls, nothing is delivered, and nobody is told. */
+class Ring {
+  readonly network: MemoryNetwork
+  #stalledUntilMs = 0
+  readonly #loop: EventLoop
+
+  constructor(loop: EventLoop) {
+    this.#loop = loop
+    const schedule = (rotate: () => void): void => {
+      const leftMs = this.#stalledUntilMs - loop.monotonicMs()
+      loop.setTimer(Math.max(rotationMs, leftMs), () =>
+        loop.monotonicMs() < this.#stalledUntilMs ? schedule(rotate) : rotate(),
+      )
+    }
+    this.network = new MemoryNetwork({ nodes, schedule })
+  }
+
+  stall(ms: number): Promise<void> {
+    // The caller changes the membership before the next rotation.
+    this.#stalledUntilMs = Math.max(this.#stalledUntilMs, this.#loop.monotonicMs() + ms + rotationMs)
+    return this.#loop.advance(ms)
+  }
+}
+
+/**
+ * Three nodes of a service on virtual time. While it runs, `setTimeout`, `Date`, `Math.random` and TCP of this process are
+ * those of the simulation. Time passes whenever all simulated processes wait.
+ */
+export class ServiceCluster<M extends Machine = Machine> extends VirtualCluster<OpenNode<M>, EventLoop> {
+  readonly nodes: readonly number[] = nodes
+  /** Use no other randomness to decide what a test does. */
+  readonly random: Random
+  readonly failureDetectionMs: number
+  /** Has one address for all nodes. It asks each for its health every two seconds. */
+  readonly balancer: ReverseProxy
+  /** One for each node. */
+  readonly proxies: readonly ReverseProxy[]
+  /** What has happened, and the warnings of the nodes. Each line starts with its time in seconds. */
+  readonly trace: string[] = []
+  readonly #tcp: Tcp
+  readonly #ring: Ring
+  readonly #options: ServiceClusterOptions<M>
+  /** The build with which each node starts. */
+  readonly #builds: Map<number, Service>
+  readonly #processes = new Map<number, VirtualProcess>()
+
+  /**
+   * Starts the nodes, and runs `script`. Nothing of the cluster runs afterwards.
+   *
+   * @throws the error of `script`, or the first that would have ended a simulated process
+   */
+  static async run<M extends Machine, Result>(
+    service: Service<M>,
+    options: ServiceClusterOptions<M>,
+    script: (cluster: ServiceCluster<M>) => Promise<Result>,
+  ): Promise<Result> {
+    const { seed = 1 } = options
+    const loop = new EventLoop()
+    const world = { loop, tcp: new Tcp(loop, new Random(mixSeeds(seed, 1))), random: new Random(mixSeeds(seed, 2)) }
+    using _ = replaceGlobals(world)
+    return await loop.run(async () => {
+      const cluster = new ServiceCluster(service, options, world, new Ring(loop))
+      await cluster.repair()
+      return script(cluster)
+    })
+  }
+
+  private constructor(service: Service<M>, options: ServiceClusterOptions<M>, { loop, tcp }: World, ring: Ring) {
+    const { seed = 1, failureDetectionMs = 2_500 } = options
+    const start = (ports: VirtualPorts, process: VirtualProcess): Promise<OpenNode<M>> =>
+      loop.call(process, () => this.#open(ports, process))
+    super({ nodes, seed, start }, loop, ring.network)
+    this.random = new Random(mixSeeds(seed, 3))
+    this.failureDetectionMs = failureDetectionMs
+    this.#tcp = tcp
+    this.#ring = ring
+    this.#options = options
+    this.#builds = new Map(nodes.map((nodeid) => [nodeid, service]))
+    for (const nodeid of nodes) ring.network.setFailureDetection(nodeid, failureDetectionMs)
+    this.proxies = nodes.map((nodeid) => new ReverseProxy(tcp, 9080 + nodeid, [portOf(nodeid)]))
+    this.balancer = new ReverseProxy(tcp, 9080, nodes.map(portOf))
+    setInterval(() => {
+      const ready = [...this.services].filter(([, { replica }]) => replica.status.primary)
+      this.balancer.healthy = ready.map(([nodeid]) => portOf(nodeid))
+    }, healthCheckMs)
+  }
+
+  /** Returns the `urls` for a client. @param first the node that it asks first, unless it uses the balancer */
+  urls(way: Way = 'direct', first: number = 1): string[] {
+    if (way === 'balancer') return [this.balancer.url]
+    const all = way === 'proxies' ? this.proxies.map(({ url }) => url) : nodes.map((each) => `http://127.0.0.1:${portOf(each)}`)
+    return [...all.slice(first - 1), ...all.slice(0, first - 1)]
+  }
+
+  /** Adds a line to the trace. */
+  note(line: string): void {
+    this.trace.push(`${(this.clock.monotonicMs() / 1000).toFixed(3).padStart(8)}  ${line}`)
+  }
+
+  /** Runs `work` in the process of a node, which must run. */
+  callNode<T>(nodeid: number, work: (node: OpenNode<M>) => T | Promise<T>): Promise<T> {
+    const node = this.service(nodeid)
+    return this.clock.call(this.#processes.get(nodeid) as VirtualProcess, () => work(node))
+  }
+
+  /** Returns the connections that a process has opened. `clock.spawn` creates a process, and `clock.call` runs code in it. */
+  listConnections(process: VirtualProcess = this.clock.root): VirtualSocket[] {
+    return this.#tcp.listSockets(process).filter(({ localPort }) => localPort > 32_768)
+  }
+
+  /** Delivers nothing on the ring for this long, as Corosync does until it has excluded a silent host. */
+  stall(ms: number = this.failureDetectionMs): Promise<void> {
+    return this.#ring.stall(ms)
+  }
+
+  /** Cuts a node off from the others, but not from its clients. Resolves when Corosync has noticed it. */
+  async isolate(nodeid: number): Promise<void> {
+    await this.stall()
+    this.network.partition([[nodeid], nodes.filter((other) => other !== nodeid)])
+  }
+
+  /** Switches the host of a node off. Its connections fall silent. Resolves when Corosync has noticed it. */
+  async powerOff(nodeid: number): Promise<void> {
+    this.#tcp.deadPorts.add(portOf(nodeid))
+    for (const socket of this.#tcp.sockets) if (socket.localPort === portOf(nodeid)) socket.isMuted = true
+    this.kill(nodeid)
+    await this.stall()
+  }
+
+  /** Stops a node cleanly. From now on, it starts with this build. */
+  async install(nodeid: number, build: Service): Promise<void> {
+    this.#builds.set(nodeid, build)
+    await this.closeService(nodeid)
+  }
+
+  override closeService(nodeid: number): Promise<void> {
+    const process = this.#processes.get(nodeid) as VirtualProcess
+    return new Promise((resolve, reject) => {
+      process.onKill(() => this.clock.root.deliver(resolve))
+      process.deliver(() => void super.closeService(nodeid).catch(reject))
+    })
+  }
+
+  /** Also repairs the hosts and the proxies, and waits until all nodes are up to date. */
+  override async repair(): Promise<void> {
+    this.#tcp.deadPorts.clear()
+    for (const proxy of [this.balancer, ...this.proxies]) proxy.failure = null
+    await super.repair()
+    const isReady = ({ replica: { status } }: OpenNode<M>): boolean => status.primary && status.catchingUp === null
+    await this.until('all nodes are up to date', () => [...this.services.values()].every(isReady))
+  }
+
+  /** Lets time pass until a condition holds. @throws {Error} it does not within `msMax` of virtual time */
+  async until(what: string, holds: () => boolean, msMax: number = 120_000): Promise<void> {
+    for (const endMs = this.clock.monotonicMs() + msMax; !holds(); await this.clock.advance(20))
+      if (this.clock.monotonicMs() > endMs) throw new Error(`Not within ${msMax / 1000} s: ${what}`)
+  }
+
+  async #open(ports: VirtualPorts, process: VirtualProcess): Promise<OpenNode<M>> {
+    const { nodeid } = process
+    this.#processes.set(nodeid, process)
+    const write = (line: string): void => {
+      const { msg, err } = JSON.parse(line)
+      this.note(`node ${nodeid}: ${err?.stack ?? msg}`)
+    }
+    const node = await openNode(this.#builds.get(nodeid) as Service<M>, {
+      ...this.#options.node,
+      ...ports,
+      group: 'simulated',
+      voters: nodes,
+      name: `node${nodeid}`,
+      log: pino({ level: 'warn' }, { write }),
+    })
+    await node.listen(portOf(nodeid), '127.0.0.1')
+    this.#options.onStart?.(node, nodeid)
+    return node
+  }
+}

@@ -1,0 +1,106 @@
+// `connect` on a user's service: outcomes, permissions, watches and effects.
+
+import { strict as assert } from 'node:assert'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { connect, ServiceError } from '@quorate/client'
+import type { Acting, SimulatedRun } from '@quorate/testkit'
+import { isExplained, type Simulated, type Workload } from './service.ts'
+import { Claims } from './truth.ts'
+
+export function useLedger(): Workload & { task(key: string, signal: AbortSignal): Promise<void> } {
+  const claims = new Claims()
+  const copy = new Map<string, string>()
+  let [confirmed, watchedCount] = [0, 0]
+  let seen: SimulatedRun | undefined
+  const running = new Map<string, AbortSignal>()
+
+  async function act({ client, random, run }: Acting<Simulated>): Promise<void> {
+    seen = run
+    const { submit, query } = client.part('ledger')
+    const mustFail = (call: Promise<unknown>, code: string, isUnapplied: () => boolean): Promise<unknown> =>
+      call.then(
+        () => assert.fail(`A call has succeeded instead of failing with '${code}'`),
+        (error) => {
+          if (error?.code !== code) throw error
+          assert.ok(error.outcome === 'unapplied' || !isUnapplied(), `'${code}' has an unknown outcome`)
+        },
+      )
+    const add = (name: 'add' | 'addPolitely') => async () => {
+      const count = await claims.send((id) => submit[name](id))
+      confirmed = Math.max(confirmed, count)
+    }
+    await random.pick<() => Promise<unknown>>([
+      add('add'),
+      add('add'),
+      add('addPolitely'),
+      () => claims.send((id) => submit.take(id, { holdMs: 3_000 })),
+      () => submit.give(),
+      () => mustFail(submit.refuse(), 'refused', () => true),
+      () => mustFail(submit.add(7 as never), 'bad-request', () => run.faults.length === 0),
+      () => submit.startTask(`${random.below(3)}`),
+      () => submit.open().catch((error) => assert.ok(error.code === 'forbidden' || run.isHarsh, error)),
+      async () => {
+        const before = confirmed
+        assert.ok((await query.count()) >= before, 'A query has missed a confirmed command')
+      },
+      async () => {
+        if (random.oneIn(10)) await mustFail(claims.send((id) => submit.addAndGive(id)), 'unexpected-response', () => false)
+      },
+    ])()
+  }
+
+  return {
+    callers: {
+      ann: { act },
+      bob: { act, burst: 20 },
+      // Only its bursts cost much: 15 s on each replica.
+      cruncher: {
+        burst: 150,
+        act: ({ client, run }) => client.part('ledger').submit.compute(run.faults.at(-1)?.name === 'burst' ? 100 : 0),
+      },
+      'table-watcher': {
+        async act({ client, signal }) {
+          copy.clear()
+          for await (const changes of client.part('ledger').watch.entries(undefined, { signal })) {
+            const before = copy.size
+            for (const { key, after } of changes) copy.set(key, after ?? assert.fail(`The watch has deleted ${key}`))
+            // The entries are numbered from 1 on.
+            assert.ok(copy.size >= before && (copy.size === 0 || copy.has(`${copy.size}`)) && !copy.has(`${copy.size + 1}`), 'The watch has a gap')
+          }
+        },
+      },
+      'value-watcher': {
+        async act({ client, signal }) {
+          for await (const count of client.part('ledger').watch.count(undefined, { signal })) {
+            assert.ok(count >= watchedCount, `The watch has gone back from ${watchedCount} to ${count}`)
+            watchedCount = count
+          }
+        },
+      },
+    },
+
+    async task(key, signal) {
+      assert.ok(running.get(key)?.aborted !== false, `The effect ${key} runs twice`)
+      const startMs = performance.now()
+      running.set(key, signal)
+      await sleep(8_000, null, { signal }).catch(() => {
+        // A thrown error would only fail the effect.
+        if (seen && !isExplained(seen, startMs)) void Promise.reject(new Error(`The effect ${key} was aborted on a healthy node`))
+      })
+      if (running.get(key) === signal) running.delete(key)
+    },
+
+    async check({ cluster }, operator) {
+      await using client = connect<Simulated>(operator.urls, operator)
+      const read = async (): Promise<Map<string, string>> => {
+        for await (const rows of client.part('ledger').watch.entries())
+          return new Map(rows.map(({ key, after }) => [key, `${after}`]))
+        throw new ServiceError('unavailable', 'The watch has ended')
+      }
+      const entries = await read()
+      claims.check('The command', [...entries.values()])
+      await cluster.until('the watches catch up', () => Math.min(copy.size, watchedCount) >= entries.size, 30_000)
+      for (const [key, id] of entries) assert.equal(copy.get(key), id, `The watch has another entry ${key}`)
+    },
+  }
+}

@@ -1,0 +1,39 @@
+// The three services of `quorate` beside a user's own, in two builds.
+
+import { jobService } from '@quorate/jobs'
+import { lockService } from '@quorate/locks'
+import { combineServices } from '@quorate/server'
+import { storeService } from '@quorate/store'
+import type { SimulatedCaller, SimulatedRun } from '@quorate/testkit'
+import { createLedgers } from './ledger.ts'
+
+export function createBuilds(task: Parameters<typeof createLedgers>[0]) {
+  const { v1, v2 } = createLedgers(task)
+  const parts = { locks: lockService, store: storeService, jobs: jobService({ kinds: ['handler'] }) }
+  const previous = combineServices({ name: 'simulated', version: 1, parts: { ...parts, ledger: v1 } })
+  return { previous, service: combineServices({ name: 'simulated', version: 2, previous, parts: { ...parts, ledger: v2 } }) }
+}
+
+export type Simulated = ReturnType<typeof createBuilds>['service']
+
+/** The callers of one service, and the checks of what they have seen. */
+export interface Workload {
+  readonly callers: Readonly<Record<string, SimulatedCaller<Simulated>>>
+  check(run: SimulatedRun, operator: Operator): Promise<void>
+}
+
+/** The options of a client that no fault has hit. */
+export type Operator = { readonly urls: readonly string[]; readonly token: string }
+
+/**
+ * Returns whether a fault explains that a node has lost its work.
+ *
+ * @param nodeid `undefined` if the node is not known
+ */
+export const isExplained = ({ isHarsh, faults }: SimulatedRun, fromMs: number, nodeid?: number | null): boolean =>
+  isHarsh ||
+  faults.some(
+    (fault) =>
+      (fault.untilMs ?? fromMs) >= fromMs &&
+      (fault.name === 'upgrade' || (fault.nodeid !== null && fault.nodeid === (nodeid ?? fault.nodeid))),
+  )

@@ -1,0 +1,30 @@
+// Plays the clients of all services against their nodes. For many seeds:
+//
+//   npm run simulate:services -- --seeds 1000
+
+import { simulateService } from '@quorate/testkit'
+import { useJobs } from './job-callers.ts'
+import { useLedger } from './ledger-callers.ts'
+import { useLocks } from './lock-callers.ts'
+import { createBuilds } from './service.ts'
+import { useStore } from './store-callers.ts'
+
+export default function play({ seed }: { readonly seed: number }) {
+  const ledger = useLedger()
+  const locks = useLocks()
+  const only = process.env['ONLY']?.split(',')
+  const workloads = Object.entries({ ledger, store: useStore(), locks, jobs: useJobs() }).flatMap(([name, each]) => (only?.includes(name) === false ? [] : [each]))
+  const { service, previous } = createBuilds(ledger.task)
+  return simulateService(service, {
+    seed,
+    previous,
+    callers: Object.assign({}, ...workloads.map(({ callers }) => callers)),
+    neverSucceeds: ['ledger/refuse', 'ledger/addAndGive'],
+    invariant: (state) => state.ledger.isBreached && 'A client has submitted a command that only operators may',
+    async check(_, run) {
+      const { cluster } = run
+      await cluster.callNode(1, ({ service }) => service.identities.addToken('checker', 'checker', { role: 'operator' }))
+      for (const each of workloads) await each.check(run, { urls: cluster.urls(), token: 'checker' })
+    },
+  })
+}

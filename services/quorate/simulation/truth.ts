@@ -1,0 +1,31 @@
+// What clients were told about commands that each have their own id.
+
+import { strict as assert } from 'node:assert'
+import { ServiceError } from '@quorate/client'
+
+export class Claims {
+  readonly #outcomes = new Map<string, 'applied' | ServiceError['outcome']>()
+  #count = 0
+
+  /** Sends a command with a new id, and records its outcome. */
+  async send<Result>(command: (id: string) => Promise<Result>): Promise<Result> {
+    const id = `${++this.#count}`
+    try {
+      const result = await command(id)
+      this.#outcomes.set(id, 'applied')
+      return result
+    } catch (error) {
+      if (error instanceof ServiceError) this.#outcomes.set(id, error.outcome)
+      throw error
+    }
+  }
+
+  /** @param applied the id of each command that the group has applied, as often as it has */
+  check(what: string, applied: readonly string[]): void {
+    const unique = new Set(applied)
+    assert.equal(applied.length, unique.size, `${what} was applied twice`)
+    for (const [id, outcome] of this.#outcomes)
+      if (outcome !== 'unknown')
+        assert.equal(unique.has(id), outcome === 'applied', `${what} ${id} has the false outcome '${outcome}'`)
+  }
+}
