@@ -145,9 +145,6 @@ importers:
       eventsource-parser:
         specifier: 3.1.1
         version: 3.1.1
-      ws:
-        specifier: 8.23.4
-        version: 8.23.4
 
   packages/cmap-config:
     dependencies:

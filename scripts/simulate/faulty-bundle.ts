@@ -17,22 +17,32 @@ import { temporaryFolder } from '../temporary-folder.ts'
 export async function bundleWithFault(entry: string, fault?: string): Promise<string> {
   const changes = fault === undefined ? [] : seededFaults[fault]?.changes
   if (changes === undefined)
-    throw new Error(`There is no seeded fault '${fault}'. Choose one of: ${Object.keys(seededFaults).join(', ')}`)
+    throw new Error(
+      `There is no seeded fault '${fault}'. Choose one of: ${Object.keys(seededFaults).join(', ')}`,
+    )
   const outfile = join(temporaryFolder('simulation'), 'simulation.mjs')
   const plugin: Plugin = {
     name: 'seeded-fault',
     setup({ onLoad, onResolve, resolve }) {
       // The web page may not be built.
-      onResolve({ filter: /^\.\.\/dist\// }, ({ path, resolveDir }) => ({ path: pathToFileURL(join(resolveDir, path)).href, external: true }))
+      onResolve({ filter: /^\.\.\/dist\// }, ({ path, resolveDir }) => ({
+        path: pathToFileURL(join(resolveDir, path)).href,
+        external: true,
+      }))
       // Dependencies stay where they are installed.
       onResolve({ filter: /^[@a-z]/ }, async ({ path, kind, resolveDir, pluginData }) => {
         if (pluginData === 'resolving') return undefined
         const found = await resolve(path, { kind, resolveDir, pluginData: 'resolving' })
-        return found.path.includes('/node_modules/') ? { path: pathToFileURL(found.path).href, external: true } : found
+        return found.path.includes('/node_modules/')
+          ? { path: pathToFileURL(found.path).href, external: true }
+          : found
       })
       onLoad({ filter: /\.ts$/ }, ({ path }) => {
         const text = applyChanges(relative(root, path), changes)
-        return { contents: text.replaceAll('import.meta.url', JSON.stringify(pathToFileURL(path).href)), loader: 'ts' }
+        return {
+          contents: text.replaceAll('import.meta.url', JSON.stringify(pathToFileURL(path).href)),
+          loader: 'ts',
+        }
       })
     },
   }
@@ -56,7 +66,9 @@ export function applyChanges(file: string, changes: readonly Change[]): string {
   for (const { text, becomes = '' } of changes.filter((change) => change.file === file)) {
     const parts = source.split(text)
     if (parts.length !== 2)
-      throw new Error(`A seeded fault replaces a string that occurs ${parts.length - 1} times in ${file}, and must occur once:\n${text}`)
+      throw new Error(
+        `A seeded fault replaces a string that occurs ${parts.length - 1} times in ${file}, and must occur once:\n${text}`,
+      )
     source = parts.join(becomes)
   }
   return source

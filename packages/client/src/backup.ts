@@ -29,7 +29,7 @@ export async function* downloadBackup({
       yield* response.stream
     } catch (cause) {
       signal?.throwIfAborted()
-      const message = `The backup from ${response.node.url} was interrupted before its end. Try again. If it fails again, see the log of that node`
+      const message = `The backup from ${response.url} was interrupted before its end. Try again. If it fails again, see the log of that node`
       throw new ServiceError('interrupted', message, { cause })
     }
   } finally {

@@ -34,7 +34,7 @@ export {
   type ScheduleOptions,
 } from './jobs/client.ts'
 export type { Handler, Work } from './jobs/work.ts'
-export { LockClient, type LockClientOptions } from './locks/client.ts'
+export { LockClient } from './locks/client.ts'
 export { Fence, type Seen } from './locks/fence.ts'
 export { type AcquireOptions, type Lock, permits, shared, type Want } from './locks/lock.ts'
 export type { CampaignOptions, Session, SessionOptions } from './locks/session.ts'

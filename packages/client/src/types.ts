@@ -463,6 +463,7 @@ export interface JobsOperations {
     renewAttempt(input: {
       readonly run: number
       readonly token: number
+      readonly node: number
       readonly output?: string | undefined
       readonly omitted?: number | undefined
     }): RunLease
@@ -470,6 +471,7 @@ export interface JobsOperations {
     endAttempt(input: {
       readonly run: number
       readonly token: number
+      readonly node: number
       readonly output?: string | undefined
       readonly omitted?: number | undefined
       readonly ok: boolean
@@ -806,6 +808,8 @@ export interface GroupEvent {
 /** A run as its application receives it. */
 export interface HandlerRun {
   readonly run: number
+  /** The node that has assigned this attempt. */
+  readonly node: number
   readonly job: string
   readonly dueMs: number
   /** Number of this attempt, starting with 1. */

@@ -48,6 +48,8 @@ export {
   runNemesis,
   type Workload,
 } from './nemesis/run.ts'
+export { type RunSimulationOptions, runSimulation } from './simulate/cli/run-simulation.ts'
+export type { CommandCounts } from './simulate/command-counts.ts'
 export type {
   ClientOptions,
   PreviousClientOptions,
@@ -71,10 +73,15 @@ export type { FaultPlan, FaultWeights } from './simulate/world/faults.ts'
 export type { Random } from './simulate/world/random.ts'
 export type { VirtualClock } from './virtual/clock.ts'
 export { VirtualCluster, type VirtualClusterOptions, type VirtualPorts } from './virtual/cluster.ts'
-export { runSimulation, type RunSimulationOptions } from './simulate/cli/run-simulation.ts'
-export type { CommandCounts } from './simulate/command-counts.ts'
+export type { VirtualProcess } from './virtual/process.ts'
 export type { ServiceFault } from './virtual/service/faults.ts'
 export type { AppliedCommand } from './virtual/service/outcomes.ts'
 export type { ServiceCluster } from './virtual/service/service-cluster.ts'
-export { type Acting, type CausedFault, type SimulatedCaller, type SimulatedRun, type SimulateServiceOptions, simulateService } from './virtual/service/simulate-service.ts'
-export type { VirtualProcess } from './virtual/process.ts'
+export {
+  type Acting,
+  type CausedFault,
+  type SimulatedCaller,
+  type SimulatedRun,
+  type SimulateServiceOptions,
+  simulateService,
+} from './virtual/service/simulate-service.ts'

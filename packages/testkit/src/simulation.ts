@@ -10,5 +10,10 @@ export { runJobs, serveJobs } from './simulate/workers.ts'
 export type { DiskLife } from './simulate/world/disk.ts'
 export { denseFaults } from './simulate/world/faults.ts'
 export { Random } from './simulate/world/random.ts'
-export { ServiceCluster, type ServiceClusterOptions, type Way, ways } from './virtual/service/service-cluster.ts'
 export { VirtualClock } from './virtual/clock.ts'
+export {
+  ServiceCluster,
+  type ServiceClusterOptions,
+  type Way,
+  ways,
+} from './virtual/service/service-cluster.ts'

@@ -30,12 +30,24 @@ export function useJobs(): Workload {
           async task({ run, attempt, signal }) {
             cluster.note(`attempt ${attempt} of run ${run} starts`)
             const others = executions.filter((each) => each.run === run)
-            if (others.some((each) => each.attempt === attempt)) violate(`Attempt ${attempt} of run ${run} has started twice`)
-            if (others.some((each) => each.end === null && !each.signal.aborted && each.isAwake())) violate(`Run ${run} is performed twice concurrently`)
-            const execution: Execution = { run, attempt, startMs: performance.now(), signal, isAwake: () => process.isRunning, end: null }
+            if (others.some((each) => each.attempt === attempt))
+              violate(`Attempt ${attempt} of run ${run} has started twice`)
+            if (others.some((each) => each.end === null && !each.signal.aborted && each.isAwake()))
+              violate(`Run ${run} is performed twice concurrently`)
+            const execution: Execution = {
+              run,
+              attempt,
+              startMs: performance.now(),
+              signal,
+              isAwake: () => process.isRunning,
+              end: null,
+            }
             executions.push(execution)
-            execution.end = await sleep(random.below(15_000), 'completed' as const, { signal }).catch(() => 'aborted' as const)
-            if (execution.end === 'aborted') cluster.note(`attempt ${attempt} of run ${run} is aborted: ${signal.reason}`)
+            execution.end = await sleep(random.below(15_000), 'completed' as const, { signal }).catch(
+              () => 'aborted' as const,
+            )
+            if (execution.end === 'aborted')
+              cluster.note(`attempt ${attempt} of run ${run} is aborted: ${signal.reason}`)
           },
         },
         stop,
@@ -64,15 +76,25 @@ export function useJobs(): Workload {
       await using client = new JobClient(operator)
       for (const id of confirmed) {
         let run = await client.getRun(id)
-        for (const endMs = performance.now() + 120_000; run?.endedMs === null; run = await client.getRun(id)) {
+        for (
+          const endMs = performance.now() + 120_000;
+          run?.endedMs === null;
+          run = await client.getRun(id)
+        ) {
           assert.ok(performance.now() < endMs, `Run ${id} does not end: ${run.status}, ${run.message}`)
           await sleep(2_000)
         }
         assert.ok(run, `The group has forgotten run ${id}`)
         simulated.count(`run ${run.status}`)
         const own = executions.filter((each) => each.run === id)
-        assert.ok(run.status !== 'succeeded' || own.some(({ end }) => end === 'completed'), `Run ${id} has succeeded without its handler`)
-        assert.ok(run.status === 'succeeded' || simulated.isHarsh, `Run ${id} has ended as ${run.status}: ${run.message}`)
+        assert.ok(
+          run.status !== 'succeeded' || own.some(({ end }) => end === 'completed'),
+          `Run ${id} has succeeded without its handler`,
+        )
+        assert.ok(
+          run.status === 'succeeded' || simulated.isHarsh,
+          `Run ${id} has ended as ${run.status}: ${run.message}`,
+        )
         for (const { attempt, startMs } of own) {
           const recorded = run.attempts.find((each) => each.attempt === attempt)
           assert.ok(recorded, `Attempt ${attempt} of run ${id} is not recorded`)

@@ -44,7 +44,12 @@ export function useLedger(): Workload & { task(key: string, signal: AbortSignal)
         assert.ok((await query.count()) >= before, 'A query has missed a confirmed command')
       },
       async () => {
-        if (random.oneIn(10)) await mustFail(claims.send((id) => submit.addAndGive(id)), 'unexpected-response', () => false)
+        if (random.oneIn(10))
+          await mustFail(
+            claims.send((id) => submit.addAndGive(id)),
+            'second-command',
+            () => false,
+          )
       },
     ])()
   }
@@ -56,16 +61,23 @@ export function useLedger(): Workload & { task(key: string, signal: AbortSignal)
       // Only its bursts cost much: 15 s on each replica.
       cruncher: {
         burst: 150,
-        act: ({ client, run }) => client.part('ledger').submit.compute(run.faults.at(-1)?.name === 'burst' ? 100 : 0),
+        act: ({ client, run }) =>
+          client.part('ledger').submit.compute(run.faults.at(-1)?.name === 'burst' ? 100 : 0),
       },
       'table-watcher': {
         async act({ client, signal }) {
           copy.clear()
           for await (const changes of client.part('ledger').watch.entries(undefined, { signal })) {
             const before = copy.size
-            for (const { key, after } of changes) copy.set(key, after ?? assert.fail(`The watch has deleted ${key}`))
+            for (const { key, after } of changes)
+              copy.set(key, after ?? assert.fail(`The watch has deleted ${key}`))
             // The entries are numbered from 1 on.
-            assert.ok(copy.size >= before && (copy.size === 0 || copy.has(`${copy.size}`)) && !copy.has(`${copy.size + 1}`), 'The watch has a gap')
+            assert.ok(
+              copy.size >= before &&
+                (copy.size === 0 || copy.has(`${copy.size}`)) &&
+                !copy.has(`${copy.size + 1}`),
+              'The watch has a gap',
+            )
           }
         },
       },
@@ -85,7 +97,8 @@ export function useLedger(): Workload & { task(key: string, signal: AbortSignal)
       running.set(key, signal)
       await sleep(8_000, null, { signal }).catch(() => {
         // A thrown error would only fail the effect.
-        if (seen && !isExplained(seen, startMs)) void Promise.reject(new Error(`The effect ${key} was aborted on a healthy node`))
+        if (seen && !isExplained(seen, startMs))
+          void Promise.reject(new Error(`The effect ${key} was aborted on a healthy node`))
       })
       if (running.get(key) === signal) running.delete(key)
     },
@@ -99,7 +112,11 @@ export function useLedger(): Workload & { task(key: string, signal: AbortSignal)
       }
       const entries = await read()
       claims.check('The command', [...entries.values()])
-      await cluster.until('the watches catch up', () => Math.min(copy.size, watchedCount) >= entries.size, 30_000)
+      await cluster.until(
+        'the watches catch up',
+        () => Math.min(copy.size, watchedCount) >= entries.size,
+        30_000,
+      )
       for (const [key, id] of entries) assert.equal(copy.get(key), id, `The watch has another entry ${key}`)
     },
   }

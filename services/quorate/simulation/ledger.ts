@@ -20,7 +20,15 @@ const first = defineMachine({
   }),
   rejections: ['refused', 'empty'],
   effects: { task: { done(_state, _key: string) {} } },
-  inputs: { add: id, take: id, give: z.void(), refuse: z.void(), compute: z.number(), startTask: id, open: z.void() },
+  inputs: {
+    add: id,
+    take: id,
+    give: z.void(),
+    refuse: z.void(),
+    compute: z.number(),
+    startTask: id,
+    open: z.void(),
+  },
   reducers: {
     add(state, given) {
       state.entries.set(`${++state.count}`, given)
@@ -89,6 +97,11 @@ export function createLedgers(task: (key: string, signal: AbortSignal) => Promis
     perform: { task: (key, { signal }) => task(key, signal) },
     concurrency: { task: 4 },
   })
-  const v2 = defineService({ ...v1.definition, machine: second, previous: v1, commands: { ...commands, open: 'client' } })
+  const v2 = defineService({
+    ...v1.definition,
+    machine: second,
+    previous: v1,
+    commands: { ...commands, open: 'client' },
+  })
   return { v1, v2 }
 }

@@ -8,7 +8,9 @@ import type { Simulated, Workload } from './service.ts'
 import { Claims } from './truth.ts'
 
 /** Returns a caller that keeps one session for as long as it lives. */
-function withSession(act: (session: Session, acting: Acting<Simulated>) => Promise<void>): SimulatedCaller<Simulated> {
+function withSession(
+  act: (session: Session, acting: Acting<Simulated>) => Promise<void>,
+): SimulatedCaller<Simulated> {
   let client: LockClient | undefined
   let session: Session | undefined
   return {
@@ -54,7 +56,8 @@ export function useLocks(): Workload {
       await using lock = await session.acquire('values', { waitMs: 5_000 })
       await claims.send((id) => lock.setValue(`v${Number(id) % 8}`, id))
     } catch (error) {
-      if (!(error instanceof ServiceError && ['timeout', 'released-by-operator'].includes(error.code))) throw error
+      if (!(error instanceof ServiceError && ['timeout', 'released-by-operator'].includes(error.code)))
+        throw error
     }
   }
 
@@ -75,7 +78,9 @@ export function useLocks(): Workload {
     },
     async check({ cluster, applied }, options) {
       // The client may repeat this command, which is harmless.
-      const values = applied.flatMap(({ name, input }) => (name === 'locks/setValue' ? [(input as { value: string }).value] : []))
+      const values = applied.flatMap(({ name, input }) =>
+        name === 'locks/setValue' ? [(input as { value: string }).value] : [],
+      )
       claims.check('The value', [...new Set(values)])
       await using client = new LockClient(options)
       await cluster.until('the holders finish', () => holders.size === 0)

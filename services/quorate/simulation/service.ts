@@ -11,7 +11,10 @@ export function createBuilds(task: Parameters<typeof createLedgers>[0]) {
   const { v1, v2 } = createLedgers(task)
   const parts = { locks: lockService, store: storeService, jobs: jobService({ kinds: ['handler'] }) }
   const previous = combineServices({ name: 'simulated', version: 1, parts: { ...parts, ledger: v1 } })
-  return { previous, service: combineServices({ name: 'simulated', version: 2, previous, parts: { ...parts, ledger: v2 } }) }
+  return {
+    previous,
+    service: combineServices({ name: 'simulated', version: 2, previous, parts: { ...parts, ledger: v2 } }),
+  }
 }
 
 export type Simulated = ReturnType<typeof createBuilds>['service']
@@ -30,7 +33,11 @@ export type Operator = { readonly urls: readonly string[]; readonly token: strin
  *
  * @param nodeid `undefined` if the node is not known
  */
-export const isExplained = ({ isHarsh, faults }: SimulatedRun, fromMs: number, nodeid?: number | null): boolean =>
+export const isExplained = (
+  { isHarsh, faults }: SimulatedRun,
+  fromMs: number,
+  nodeid?: number | null,
+): boolean =>
   isHarsh ||
   faults.some(
     (fault) =>

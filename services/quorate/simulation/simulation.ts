@@ -11,19 +11,23 @@ import { useStore } from './store-callers.ts'
 
 export default function play({ seed }: { readonly seed: number }) {
   const ledger = useLedger()
-  const locks = useLocks()
-  const only = process.env['ONLY']?.split(',')
-  const workloads = Object.entries({ ledger, store: useStore(), locks, jobs: useJobs() }).flatMap(([name, each]) => (only?.includes(name) === false ? [] : [each]))
+  // Most runs have one workload, which keeps them short. The faults then hit each of its callers more often.
+  const all = [ledger, useStore(), useLocks(), useJobs()]
+  const workloads =
+    seed % 9 === 0 ? all : all.filter((_, place) => place === Math.floor(seed / 2) % all.length)
   const { service, previous } = createBuilds(ledger.task)
   return simulateService(service, {
     seed,
     previous,
     callers: Object.assign({}, ...workloads.map(({ callers }) => callers)),
     neverSucceeds: ['ledger/refuse', 'ledger/addAndGive'],
-    invariant: (state) => state.ledger.isBreached && 'A client has submitted a command that only operators may',
+    invariant: (state) =>
+      state.ledger.isBreached && 'A client has submitted a command that only operators may',
     async check(_, run) {
       const { cluster } = run
-      await cluster.callNode(1, ({ service }) => service.identities.addToken('checker', 'checker', { role: 'operator' }))
+      await cluster.callNode(1, ({ service }) =>
+        service.identities.addToken('checker', 'checker', { role: 'operator' }),
+      )
       for (const each of workloads) await each.check(run, { urls: cluster.urls(), token: 'checker' })
     },
   })

@@ -25,7 +25,11 @@ export function useStore(): Workload {
           for await (const change of client.watch('k/', signal)) {
             assert.notEqual(change.type, 'delete')
             if (change.type !== 'put') continue
-            assert.equal(copy.get(change.key) ?? change.revision, change.revision, `${change.key} was put twice`)
+            assert.equal(
+              copy.get(change.key) ?? change.revision,
+              change.revision,
+              `${change.key} was put twice`,
+            )
             copy.set(change.key, change.revision)
           }
         },
@@ -35,7 +39,10 @@ export function useStore(): Workload {
       await using client = new StoreClient(operator)
       const stored = new Map<string, number>()
       for await (const { key, revision } of client.list('k/')) stored.set(key, revision)
-      claims.check('The put', [...stored.keys()].map((key) => key.slice(2)))
+      claims.check(
+        'The put',
+        [...stored.keys()].map((key) => key.slice(2)),
+      )
       const isEqual = (): boolean => [...stored].every(([key, revision]) => copy.get(key) === revision)
       await cluster.until('the watch of the store equals the store', isEqual, 30_000)
     },

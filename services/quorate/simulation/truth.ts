@@ -26,6 +26,10 @@ export class Claims {
     assert.equal(applied.length, unique.size, `${what} was applied twice`)
     for (const [id, outcome] of this.#outcomes)
       if (outcome !== 'unknown')
-        assert.equal(unique.has(id), outcome === 'applied', `${what} ${id} has the false outcome '${outcome}'`)
+        assert.equal(
+          unique.has(id),
+          outcome === 'applied',
+          `${what} ${id} has the false outcome '${outcome}'`,
+        )
   }
 }

@@ -1,6 +1,6 @@
 // Connects the commands of `quorate` to its nodes.
 
-import { type LockClientOptions, type Permissions, ServiceError } from '@quorate/client'
+import { type ClientOptions, type Permissions, ServiceError } from '@quorate/client'
 import { type AnyCommand, CliError, type Io } from '@quorate/server/command-line'
 import { addNodeOptions, defaultSocket, findOwnNode } from '@quorate/server/command-line/nodes'
 import {
@@ -37,7 +37,7 @@ export const addConnectionOptions = (command: AnyCommand): void =>
 
 /** Like the `withClient` of all services, with the exit codes for locks and keys. */
 export const withClient = <Client extends Closable>(
-  create: new (options: LockClientOptions) => Client,
+  create: new (options: ClientOptions) => Client,
   command: AnyCommand,
   io: Io,
   use: (client: Client) => Promise<void>,

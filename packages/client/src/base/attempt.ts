@@ -2,16 +2,19 @@
 // long, the attempt checks that the node still responds to probes.
 
 import { allowManyListeners, type TransientMap } from '@quorate/lease/internal'
-import type { NodeResponse, Request } from './node.ts'
-import { NoResponse, type TlsOptions } from './transport.ts'
+import type { CurrentCredentials } from './credentials.ts'
+import type { NodeResponse, Request } from './request.ts'
+import { NoResponse } from './transport.ts'
 
 /** A way to one node: its WebSocket, or HTTP. */
 export interface Channel {
   /** Time at which the node last sent anything, from `performance.now()`. */
   readonly heardAtMs: number
+  /** True if the requests of this channel reach different nodes. A probe then says nothing about any of them. */
+  readonly isBalanced: boolean
   /** Asks the node for a sign of life. */
   probe(): void
-  /** Called if the node was silent. Only this connection may be broken, so later requests need another one. */
+  /** Lets later requests use another connection. Only this one may be broken, or a balancer may choose another node. */
   retire(): void
 }
 
@@ -24,7 +27,7 @@ export interface Flight {
   abort(reason: string): void
 }
 
-/** All are in milliseconds. */
+/** All durations are in milliseconds. */
 export interface Timeouts {
   /** How long the node may be silent. */
   readonly responseTimeoutMs: number
@@ -32,17 +35,14 @@ export interface Timeouts {
   readonly limitMs: number
   /** How long a stream may be silent. */
   readonly silenceMs: number
+  /** True if only the response counts as a sign of life. */
+  readonly isUrgent?: boolean | undefined
+  /** True if the attempt ends when the client switches to another node, because it would wait for news there. */
+  readonly movesOn?: boolean | undefined
 }
 
 /** The outcome of an attempt whose node has fallen silent. The attempt continues until it is aborted. */
-export class Silence extends NoResponse {
-  readonly attempt: Attempt
-
-  constructor(message: string, attempt: Attempt) {
-    super(message, true)
-    this.attempt = attempt
-  }
-}
+export class Silence extends NoResponse {}
 
 /** A call with `holdMs` waits up to this much longer between two probes. Thousands of clients may be waiting. */
 const holdProbeMs = 5_000
@@ -52,27 +52,26 @@ export type Attempts = TransientMap<Attempt, true>
 
 export class Attempt {
   readonly request: Request
+  readonly timeouts: Timeouts
+  /** When the attempt started, on the clock of `performance.now()`. */
+  readonly sentAtMs: number = performance.now()
   /** After `Silence`, this is replaced by the late outcome. It rejects if the request is not valid. */
   outcome: Promise<NodeResponse | NoResponse>
   /** `null` while the attempt waits for a token. */
   flight: Flight | null = null
   /** The credentials with which the request was sent. */
-  token: string | undefined
-  tls: TlsOptions | undefined
-  /** True until the request was sent again with new credentials, or was aborted. */
-  mayResend = true
-  readonly #timeouts: Timeouts
+  credentials: CurrentCredentials | null = null
   readonly #signal: AbortSignal | undefined
   readonly #all: Attempts
   #resolve!: (outcome: NodeResponse | NoResponse | Promise<never>) => void
   #timer: ReturnType<typeof setTimeout> | undefined
-  #progressAtMs = performance.now()
+  #progressAtMs = this.sentAtMs
 
   /** @param all contains this attempt until it has ended */
   constructor(request: Request, timeouts: Timeouts, signal: AbortSignal | undefined, all: Attempts) {
     this.request = request
     this.outcome = this.#expectOutcome()
-    this.#timeouts = timeouts
+    this.timeouts = timeouts
     this.#signal = signal
     this.#all = all
     all.set(this, true)
@@ -97,14 +96,13 @@ export class Attempt {
   }
 
   /** Resolves the outcome. The attempt lasts until the stream ends. */
-  startStream({ node, status }: NodeResponse, parts: AsyncIterable<Uint8Array>): void {
-    this.#abortAfter(this.#timeouts.silenceMs)
-    this.#resolve({ node, status, body: null, stream: this.#read(parts) })
+  startStream(url: string, parts: AsyncIterable<Uint8Array>): void {
+    this.#abortAfter(this.timeouts.silenceMs)
+    this.#resolve({ url, status: 200, body: null, isOwn: true, stream: this.#read(parts) })
   }
 
   abort(reason: string): void {
     if (!this.#forget()) return
-    this.mayResend = false
     if (this.flight === null) this.#resolve(new NoResponse(`${reason}, while waiting for the token`, false))
     else this.flight.abort(reason)
   }
@@ -124,7 +122,7 @@ export class Attempt {
 
   /** The node has half of the timeout for the probe, even if this process was blocked until now. */
   #watch(): void {
-    const { responseTimeoutMs, limitMs } = this.#timeouts
+    const { responseTimeoutMs, limitMs } = this.timeouts
     const holdMs = this.request.call?.holdMs ?? 0
     const quietMs = Math.min(holdMs, holdProbeMs) + responseTimeoutMs / 2
     const progressAtMs = this.#progressAtMs
@@ -136,18 +134,20 @@ export class Attempt {
   }
 
   #probe(): void {
-    const { responseTimeoutMs } = this.#timeouts
+    const { responseTimeoutMs, isUrgent } = this.timeouts
     const probedAtMs = performance.now()
     const channel = this.flight?.channel
     channel?.probe()
     this.#timer = setTimeout(() => {
       const { flight } = this
-      if (flight === null || flight.channel !== channel || channel.heardAtMs >= probedAtMs)
-        return this.#watch()
-      channel.retire()
-      const message = `no response in ${responseTimeoutMs} ms`
+      if (flight === null || flight.channel !== channel) return this.#watch()
+      const dueMs = this.#progressAtMs + (this.request.call?.holdMs ?? 0) + responseTimeoutMs / 2
+      const isAlive = channel.heardAtMs >= probedAtMs
+      if (isUrgent || channel.isBalanced ? dueMs > probedAtMs + 1 : isAlive) return this.#watch()
+      if (!isAlive || isUrgent) channel.retire()
+      const message = `no response in ${Math.round(responseTimeoutMs)} ms`
       if (!flight.isSent) return this.abort(message)
-      this.#resolve(new Silence(message, this))
+      this.#resolve(new Silence(message, true))
       this.outcome = this.#expectOutcome()
     }, responseTimeoutMs / 2)
   }
@@ -174,7 +174,7 @@ export class Attempt {
         // The time that the caller takes does not count as silence of the node.
         clearTimeout(this.#timer)
         yield part
-        this.#abortAfter(this.#timeouts.silenceMs)
+        this.#abortAfter(this.timeouts.silenceMs)
       }
     } finally {
       this.abort('the stream is no longer read')

@@ -2,7 +2,6 @@
 
 import { webSocketPath } from './messages.ts'
 import {
-  describeClose,
   type Message,
   NoResponse,
   type Reply,
@@ -31,7 +30,7 @@ export function openTransport(url: string): Transport {
     },
     openWebSocket: (listener) => openWebSocket(root.replace(/^http/, 'ws') + webSocketPath, listener),
     // The browser owns the connections.
-    close() {},
+    closeIdle() {},
   }
 }
 
@@ -40,7 +39,7 @@ function openWebSocket(url: string, { received, closed }: WebSocketListener): We
   try {
     socket = new WebSocket(url)
     socket.onmessage = ({ data }) => received(`${data}`)
-    socket.onclose = ({ code, reason }) => closed(describeClose(code, reason))
+    socket.onclose = ({ code, reason }) => closed(`the connection has closed (${reason || `code ${code}`})`)
   } catch (error) {
     // The runtime has no WebSockets, or the page's security policy forbids them.
     queueMicrotask(() => closed(`${error}`))
@@ -70,6 +69,7 @@ function send(
     ({ status, headers, body }) => ({
       status,
       type: headers.get('content-type') ?? '',
+      nodeid: headers.get('quorate-node') ?? undefined,
       parts: readParts(body),
       readText: (onPart) => readText(readParts(body), onPart),
     }),

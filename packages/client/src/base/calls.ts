@@ -3,10 +3,11 @@
 import { checkDuration } from './encode.ts'
 import { errorOf, failureOf, resultOf, ServiceError } from './errors.ts'
 import { type FollowOptions, follow } from './event-stream.ts'
-import type { OnceOptions } from './exactly-once.ts'
+import { ExactlyOnce, type OnceOptions } from './exactly-once.ts'
 import { type CallOptions, holdMsMax } from './messages.ts'
-import type { Node, NodeResponse, Request } from './node.ts'
+import type { Node } from './node.ts'
 import type { Nodes, RetryOptions } from './nodes.ts'
+import type { NodeResponse, Outcome, Request } from './request.ts'
 import { type Codec, typedJson } from './values.ts'
 import { events, type Source, type Stream, type StreamOptions, type WatchOptions, watch } from './watches.ts'
 
@@ -42,7 +43,7 @@ export class ServiceRejection<Code extends string = string> extends ServiceError
   /** The details that the reducer gave to its rejection. If they are an object, `details` has them, too. */
   readonly data: unknown
 
-  constructor(code: Code, message: string, data: unknown, outcome: ServiceError['outcome'] = 'unapplied') {
+  constructor(code: Code, message: string, data: unknown, outcome: Outcome) {
     super(code, message, { outcome, details: typeof data === 'object' ? { ...data } : {} })
     this.data = data
   }
@@ -71,10 +72,6 @@ export interface QueryOptions extends HoldOptions {
   readonly stale?: boolean | undefined
 }
 
-export interface CallRequest extends Request {
-  readonly call: CallOptions
-}
-
 export interface ServiceCallsOptions {
   /** Default: typed JSON. */
   readonly codec?: Codec
@@ -85,11 +82,15 @@ export interface ServiceCallsOptions {
   readonly isStateless?: boolean
 }
 
+/** All services that a client calls share its ids. */
+const commandsOf = new WeakMap<Nodes, ExactlyOnce>()
+
 export class ServiceCalls<Types extends Operations = Record<Kind, AnyCalls>> {
   readonly nodes: Nodes
   readonly #prefix: string
   readonly #codec: Codec
-  readonly #isStateless: boolean
+  /** `null` in a stateless service. */
+  readonly #commands: ExactlyOnce | null
 
   /** @param namespace as in `defineService` */
   constructor(
@@ -100,7 +101,8 @@ export class ServiceCalls<Types extends Operations = Record<Kind, AnyCalls>> {
     this.nodes = nodes
     this.#prefix = namespace === undefined ? '' : `/${namespace}`
     this.#codec = codec
-    this.#isStateless = isStateless
+    if (!commandsOf.has(nodes)) commandsOf.set(nodes, new ExactlyOnce(nodes))
+    this.#commands = isStateless ? null : (commandsOf.get(nodes) as ExactlyOnce)
   }
 
   /** Repeats a command until a node responds. The group applies it once. */
@@ -109,9 +111,12 @@ export class ServiceCalls<Types extends Operations = Record<Kind, AnyCalls>> {
     input: InputOf<Types['commands'][Name]>,
     options: CommandOptions = {},
   ): Promise<ResultOf<Types['commands'][Name]>> {
-    const request = this.request('commands', name, input, options.holdMs)
-    request.responseTimeoutMs = options.responseTimeoutMs
-    return this.read(await this.nodes.exactlyOnce.submit(request, options, this.#isStateless))
+    const { signal, responseTimeoutMs, holdMs } = options
+    const request = this.request('commands', name, input, { holdMs })
+    return this.read(
+      await (this.#commands?.submit(request, options) ??
+        this.nodes.ask(request, { signal, responseTimeoutMs })),
+    )
   }
 
   async query<Name extends keyof Types['queries']>(
@@ -119,11 +124,9 @@ export class ServiceCalls<Types extends Operations = Record<Kind, AnyCalls>> {
     input: InputOf<Types['queries'][Name]>,
     options: QueryOptions & RetryOptions = {},
   ): Promise<ResultOf<Types['queries'][Name]>> {
-    const request = this.request('queries', name, input, options.holdMs)
-    if (options.stale) request.call.stale = true
-    // A query that waits for news moves on with the client. One that works is not cut off.
-    request.stays = request.call.holdMs === undefined
-    return this.read(await this.nodes.ask(request, options))
+    const { holdMs, stale } = options
+    const request = this.request('queries', name, input, { holdMs, stale })
+    return this.read(await this.nodes.ask(request, holdMs ? { ...options, movesOn: true } : options))
   }
 
   /** Yields all pages of a query that returns a `Page`. */
@@ -163,7 +166,10 @@ export class ServiceCalls<Types extends Operations = Record<Kind, AnyCalls>> {
     options?: FollowOptions,
   ): AsyncGenerator<{ readonly value: ResultOf<Types['watches'][Name]> | null; readonly node: Node }, void> {
     const request = (): Request => this.request('watches', name, input())
-    for await (const { event, data, node } of follow(this.nodes, request, signal, options))
+    for await (const { event, data, node } of follow(this.nodes, request, signal, {
+      movesOn: true,
+      ...options,
+    }))
       if (event !== 'open')
         yield { value: event === 'item' ? (this.#codec.decode(data) as never) : null, node }
   }
@@ -182,8 +188,7 @@ export class ServiceCalls<Types extends Operations = Record<Kind, AnyCalls>> {
   }
 
   /**
-   * Returns the request for an operation, for callers that decide themselves when and where to repeat it. Pass the
-   * response to `read`.
+   * Returns the request for an operation, for callers that give `Nodes.ask` their own policy. Pass the response to `read`.
    *
    * @throws {ServiceError} `bad-request`: the input cannot be sent
    */
@@ -191,9 +196,9 @@ export class ServiceCalls<Types extends Operations = Record<Kind, AnyCalls>> {
     kind: K,
     name: Name,
     input: InputOf<Types[K][Name]>,
-    holdMs = 0,
-  ): CallRequest {
-    return this.#request(`/${kind}${this.#prefix}/${String(name)}`, input, holdMs)
+    options?: CallOptions,
+  ): Request {
+    return this.#request(`/${kind}${this.#prefix}/${String(name)}`, input, options)
   }
 
   /** Returns the result in a response. @throws {ServiceError} the response reports a failure */
@@ -211,24 +216,28 @@ export class ServiceCalls<Types extends Operations = Record<Kind, AnyCalls>> {
   }
 
   #source(path: string): Source {
-    return { nodes: this.nodes, codec: this.#codec, request: (input) => this.#request(path, input, 0) }
+    return {
+      nodes: this.nodes,
+      codec: this.#codec,
+      request: (input, position) => this.#request(path, input, { position }),
+    }
   }
 
-  /** All requests have the same fields, so that the engine sees one shape. No later step copies them. */
-  #request(path: string, input: unknown, holdMs: number): CallRequest {
+  #request(path: string, input: unknown, { holdMs = 0, stale, position }: CallOptions = {}): Request {
     checkDuration('holdMs', holdMs, 0, holdMsMax)
+    const call = {
+      typed: this.#codec === typedJson,
+      holdMs: holdMs || undefined,
+      stale: stale || undefined,
+      position,
+    }
     try {
-      return {
-        method: 'POST',
-        path,
-        body: JSON.stringify(this.#codec.encode(input)) ?? '',
-        call: { typed: this.#codec === typedJson, holdMs: holdMs || undefined },
-        responseTimeoutMs: undefined,
-        stays: false,
-        onNoResponse: undefined,
-      }
+      return { method: 'POST', path, body: JSON.stringify(this.#codec.encode(input)) ?? '', call }
     } catch (cause) {
-      throw new ServiceError('bad-request', `The input of ${path}: ${(cause as Error).message}`, { cause })
+      throw new ServiceError('bad-request', `The input of ${path}: ${(cause as Error).message}`, {
+        cause,
+        outcome: 'unapplied',
+      })
     }
   }
 }

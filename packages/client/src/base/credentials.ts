@@ -18,19 +18,22 @@ export interface CredentialOptions extends TlsOptions {
 /** A token function that has not returned after this many milliseconds is called again. */
 const fetchMs = 10_000
 
-export class Credentials {
+export interface CurrentCredentials {
   /** `null` until `fetchToken` has succeeded. */
-  token: Token | null
+  readonly token: Token | null
+  readonly tls: TlsOptions
+}
+
+export class Credentials {
   /** Replaced as a whole when it changes. */
-  tls: TlsOptions
+  current: CurrentCredentials
   readonly #options: CredentialOptions
   #fetch: { readonly done: Promise<void>; readonly untilMs: number } | null = null
 
   /** @throws {TypeError} the token cannot be sent */
   constructor(options: CredentialOptions) {
     const { token, ca, cert, key } = options
-    this.token = typeof token === 'function' ? null : checkToken(token)
-    this.tls = { ca, cert, key }
+    this.current = { token: typeof token === 'function' ? null : checkToken(token), tls: { ca, cert, key } }
     this.#options = options
   }
 
@@ -39,7 +42,8 @@ export class Credentials {
     if (this.#fetch !== null && performance.now() < this.#fetch.untilMs) return this.#fetch.done
     const { token } = this.#options
     const fetch = async (): Promise<void> => {
-      this.token = checkToken(typeof token === 'function' ? await token() : token)
+      const fetched = checkToken(typeof token === 'function' ? await token() : token)
+      this.current = { ...this.current, token: fetched }
     }
     const done = fetch().finally(() => {
       this.#fetch = null
@@ -48,17 +52,15 @@ export class Credentials {
     return done
   }
 
-  /** Drops a token that a node has rejected. Returns whether there can be another one. */
-  dropToken(rejected: Token): boolean {
-    if (typeof this.#options.token !== 'function') return false
-    if (this.token === rejected) this.token = null
-    return true
-  }
-
-  reloadTls(): void {
-    const before = this.tls
-    const tls = { ...before, ...this.#options.reloadTls?.() }
-    if ((['ca', 'cert', 'key'] as const).some((name) => `${tls[name]}` !== `${before[name]}`)) this.tls = tls
+  /** Reads the files of TLS again, and drops a token that was denied. Returns whether there are others than `used`. */
+  renew(used: CurrentCredentials, isDenied: boolean): boolean {
+    const { token, tls } = this.current
+    const read = { ...tls, ...this.#options.reloadTls?.() }
+    if ((['ca', 'cert', 'key'] as const).some((name) => `${read[name]}` !== `${tls[name]}`))
+      this.current = { token, tls: read }
+    const mayChange = isDenied && typeof this.#options.token === 'function'
+    if (mayChange && token === used.token) this.current = { ...this.current, token: null }
+    return mayChange || this.current.tls !== used.tls
   }
 }
 

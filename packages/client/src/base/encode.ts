@@ -5,7 +5,9 @@ import { ServiceError } from './errors.ts'
 
 /** @throws {ServiceError} `bad-request` */
 export function rejectField(field: string, rule: string, given: unknown): never {
-  throw new ServiceError('bad-request', `${field} must ${rule} (got ${show(given)})`)
+  throw new ServiceError('bad-request', `${field} must ${rule} (got ${show(given)})`, {
+    outcome: 'unapplied',
+  })
 }
 
 /** Describes a value for an error message. */

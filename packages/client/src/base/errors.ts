@@ -1,10 +1,11 @@
 // The error class of all clients, and how a response of a service becomes a result or an error.
 
-import type { NodeResponse } from './node.ts'
+import type { NodeResponse, Outcome } from './request.ts'
+import { NoResponse } from './transport.ts'
 
 interface ServiceErrorOptions extends ErrorOptions {
-  /** Default: `unapplied`. */
-  readonly outcome?: ServiceError['outcome']
+  /** Default: `unknown`. */
+  readonly outcome?: Outcome
   readonly details?: ServiceError['details']
 }
 
@@ -23,14 +24,14 @@ export class ServiceError extends Error {
    * `unapplied`: the command was not applied, and never will be. `unknown`: it may have been applied, or may be
    * applied later.
    */
-  readonly outcome: 'unapplied' | 'unknown'
+  readonly outcome: Outcome
   /** Further facts from the service, by name. */
   readonly details: Readonly<Record<string, unknown>>
 
   constructor(code: string, message: string, options: ServiceErrorOptions = {}) {
     super(message, options)
     this.code = code
-    this.outcome = options.outcome ?? 'unapplied'
+    this.outcome = options.outcome ?? 'unknown'
     this.details = options.details ?? {}
   }
 }
@@ -41,20 +42,37 @@ interface Failure {
   readonly [detail: string]: unknown
 }
 
-/** Code of a failure that does not come from the service. */
-const unknownError = 'unknown-error'
-
-/** Returns the failure that a response reports, or `null` if it reports none. */
+/** Returns the failure that a node reports. Other web servers send, for example, `{"error": "Not Found"}`, which is none. */
 export function failureOf({ body }: NodeResponse): Failure | null {
-  const error = (body as { readonly error?: Failure } | null)?.error ?? null
-  if (error === null || typeof error.code === 'string') return error
-  // Other web servers return, for example, `{"error": "Not Found"}`.
-  return { code: unknownError, message: JSON.stringify(error) }
+  const error = (body as { readonly error?: Failure } | null)?.error
+  return typeof error?.code === 'string' ? error : null
 }
 
-/** Returns whether a response reports a failure in the format of our services. */
-export const isFromService = (response: NodeResponse): boolean =>
-  (failureOf(response)?.code ?? unknownError) !== unknownError
+/** Returns false for the response of a proxy, or of another server. */
+export const isFromNode = (response: NodeResponse): boolean =>
+  response.isOwn === true || failureOf(response) !== null || hasResult(response)
+
+/** Returns whether a node, or a proxy in front of it, says that another node should be asked. */
+export const isUnavailable = (status: number): boolean => status >= 502 && status <= 504
+
+/**
+ * Decides what became of a command that has failed. No other code of the client does.
+ *
+ * @param earlier the outcome of all attempts before this response
+ * @param hasKey whether the group knows all copies of the command by one key or number
+ */
+export function decideOutcome(
+  response: NodeResponse | NoResponse,
+  earlier: Outcome = 'unapplied',
+  hasKey = false,
+): Outcome {
+  if (response instanceof NoResponse) return response.mayHaveApplied ? 'unknown' : earlier
+  const told = failureOf(response)?.['outcome']
+  // A proxy may fail after it has passed the request on.
+  if (told === 'unknown' || !isFromNode(response) || response.status === 504) return 'unknown'
+  // Otherwise, this copy has done nothing. Only the group can vouch for the others.
+  return told === 'unapplied' && hasKey && !isUnavailable(response.status) ? 'unapplied' : earlier
+}
 
 /** Returns the body of a response. @throws {ServiceError} the response reports a failure, or is unexpected */
 export function resultOf<T>(response: NodeResponse): T {
@@ -63,11 +81,9 @@ export function resultOf<T>(response: NodeResponse): T {
 }
 
 /** Some routes return 409 with a result instead of an error. A success without a body has the status 204. */
-export function hasResult(response: NodeResponse): boolean {
-  const { status, body } = response
-  return (
-    failureOf(response) === null && (status === 204 || (body !== null && (status < 300 || status === 409)))
-  )
+export function hasResult({ status, body }: NodeResponse): boolean {
+  const hasBody = body !== null && (body as { readonly error?: unknown }).error === undefined
+  return status === 204 || (hasBody && (status < 300 || (status === 409 && typeof body === 'object')))
 }
 
 /**
@@ -80,22 +96,19 @@ export const reasonOf = ({ message, errors = [] }: Error & { readonly errors?: r
 /** Describes a response in one line, for error messages. */
 export function describe(response: NodeResponse): string {
   const failure = failureOf(response)
-  return failure === null ? `status ${response.status}` : `${failure.code}, ${failure.message}`
+  if (failure !== null) return `${failure.code}, ${failure.message}`
+  return `status ${response.status}${isUnavailable(response.status) ? '' : '. Is this the address of a node?'}`
 }
 
-/** @param mayHaveApplied whether an earlier copy of the request had no response */
-export function errorOf(response: NodeResponse, mayHaveApplied = false): ServiceError {
+export function errorOf(response: NodeResponse): ServiceError {
+  const { url, outcome = decideOutcome(response) } = response
   const {
     code,
     message,
-    outcome: told,
+    outcome: _,
     ...details
-  } = failureOf(response) ?? { code: unknownError, message: '' }
-  const outcome = told === 'unknown' || (told === undefined && mayHaveApplied) ? 'unknown' : 'unapplied'
-  if (!['internal', unknownError].includes(code)) return new ServiceError(code, message, { outcome, details })
-  const hint = code === unknownError ? '. Is this the address of a node?' : ''
-  const text = `${response.node.url} responded: ${describe(response)}${hint}`
-  return new ServiceError('unexpected-response', text, {
-    outcome: response.status < 500 || told === 'unapplied' ? outcome : 'unknown',
-  })
+  }: Failure = failureOf(response) ?? { code: 'internal', message: '' }
+  return code === 'internal'
+    ? new ServiceError('unexpected-response', `${url} responded: ${describe(response)}`, { outcome })
+    : new ServiceError(code, message, { outcome, details })
 }

@@ -5,8 +5,8 @@ import { text } from 'node:stream/consumers'
 import { test } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
 import { type FollowOptions, follow } from './event-stream.ts'
-import type { Request } from './node.ts'
 import { Nodes } from './nodes.ts'
+import type { Request } from './request.ts'
 import { listen } from './stand-in.test-support.ts'
 
 const eventText = (name: string, data: unknown): string => `event: ${name}\ndata: ${JSON.stringify(data)}\n\n`
@@ -112,23 +112,27 @@ test('each stream gets a new request, which can name the id of the last event', 
   server.close()
 })
 
-test('the other nodes are asked only after the refusals that the caller names', async () => {
-  const rejection = JSON.stringify({ error: { code: 'too-old', message: '' } })
+test('the other nodes are asked only after a rejection that they may not share', async () => {
+  let code = ''
   const servers = [
-    createServer((_, response) => void response.writeHead(410).end(rejection)),
+    createServer(
+      (_, response) => void response.writeHead(410).end(JSON.stringify({ error: { code, message: '' } })),
+    ),
     createServer((_, response) => {
       response.writeHead(200, { 'content-type': 'text/event-stream' }).write(eventText('resumed', null))
     }),
   ]
   const nodes = new Nodes(await Promise.all(servers.map(listen)), { responseTimeoutMs: 60_000 })
-  const first = (tryOthersOn: string[]): Promise<unknown> =>
-    followRoot(nodes, new AbortController().signal, { tryOthersOn })
+  const first = (rejection: string): Promise<unknown> => {
+    code = rejection
+    return followRoot(nodes, new AbortController().signal)
       .next()
       .then(
         ({ value }) => value?.event,
         ({ code }) => code,
       )
-  equal([await first([]), await first(['too-old'])], ['too-old', 'resumed'])
+  }
+  equal([await first('superseded'), await first('too-old')], ['superseded', 'resumed'])
   nodes.close()
   for (const server of servers) server.close()
 })

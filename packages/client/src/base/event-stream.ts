@@ -5,9 +5,10 @@
 // caller then gets `missed`, whose data is `{}`.
 
 import { createParser, type EventSourceMessage } from 'eventsource-parser'
-import { errorOf, ServiceError } from './errors.ts'
-import type { Node, Request } from './node.ts'
-import { type Nodes, pause, type RetryOptions } from './nodes.ts'
+import { errorOf, failureOf, ServiceError } from './errors.ts'
+import type { Node } from './node.ts'
+import { type FinalResponse, type Nodes, type Policy, pause } from './nodes.ts'
+import type { Request } from './request.ts'
 
 export interface ServiceEvent {
   readonly event: string
@@ -18,15 +19,14 @@ export interface ServiceEvent {
   readonly node: Node
 }
 
-export interface FollowOptions {
-  /**
-   * When to give up if no node responds at the start. Default: after `nodes.deadlineMs`. Once there was a stream, there
-   * is no limit: a caller must not fail because a node restarts, or because a host has died.
-   */
-  readonly untilMs?: number
-  /** Codes of rejections after which the other nodes are asked, besides `too-many-streams`. */
-  readonly tryOthersOn?: readonly string[]
-}
+/** `untilMs` applies to the start. Once there was a stream, a caller must not fail because a node restarts or dies. */
+export type FollowOptions = Pick<Policy, 'untilMs' | 'movesOn'>
+
+/** Another node may have room for the stream, or the entries after its position. */
+const localRejections = ['too-many-streams', 'too-old']
+
+/** After this many such rejections, the caller gets the last. Behind a balancer, the same node may send several. */
+const rejectionsMax = 6
 
 /** Pause between two streams. It doubles, up to `most`, while the nodes report that they have no majority. */
 const retryMs = { first: 200, most: 1_000 }
@@ -42,16 +42,22 @@ export async function* follow(
   nodes: Nodes,
   next: () => Request,
   signal: AbortSignal,
-  { untilMs, tryOthersOn = [] }: FollowOptions = {},
+  options: FollowOptions = {},
 ): AsyncGenerator<ServiceEvent> {
-  let retry: RetryOptions = { signal, ...(untilMs !== undefined && { untilMs }) }
-  let pauseMs = retryMs.first
-  for (let last: Node | undefined; ; ) {
-    const response = await nodes.openStream(next, retry, { last, tryOthersOn })
+  for (
+    let [pauseMs, policy] = [retryMs.first, options];
+    ;
+    policy = { ...options, untilMs: Number.POSITIVE_INFINITY }
+  ) {
+    let rejections = 0
+    const judge = (rejection: FinalResponse): 'elsewhere' | 'done' =>
+      localRejections.includes(`${failureOf(rejection)?.code}`) &&
+      ++rejections < Math.max(rejectionsMax, nodes.all.length)
+        ? 'elsewhere'
+        : 'done'
+    const response = await nodes.ask(next, { ...policy, signal, judge })
     const { node, stream } = response
     if (stream === undefined) throw errorOf(response)
-    last = node
-    retry = { signal, untilMs: Number.POSITIVE_INFINITY }
     let [isFirst, hasMajority] = [true, true]
     for await (const { event = 'message', data, id } of parseEvents(stream)) {
       // This node has lost its majority. Another node may have one.
@@ -62,6 +68,7 @@ export async function* follow(
       isFirst = event === 'open'
     }
     signal.throwIfAborted()
+    node.reconnect()
     nodes.leave(node, 'its event stream has closed')
     if (isFirst && hasMajority) yield { event: 'missed', data: {}, id: undefined, node }
     if (hasMajority || !isFirst) pauseMs = retryMs.first

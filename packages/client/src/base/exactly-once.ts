@@ -1,12 +1,11 @@
 // Sends a command so that the group applies it only once, although the client repeats it until a node responds. Each
 // command gets a client id with its next sequence number, and a deadline in cluster time (R10.12 of docs/protocol.md).
 
-import type { CallRequest } from './calls.ts'
 import { rejectField } from './encode.ts'
-import { errorOf, failureOf, hasResult, resultOf, ServiceError } from './errors.ts'
-import type { NodeResponse, Request } from './node.ts'
-import type { Nodes, RetryOptions } from './nodes.ts'
+import { failureOf, resultOf, ServiceError } from './errors.ts'
+import type { FinalResponse, Nodes, Policy } from './nodes.ts'
 import { randomId } from './random-id.ts'
+import type { Request } from './request.ts'
 
 export interface OnceOptions {
   /** Aborts the attempts. The call then throws the signal's reason, and the command may still be applied. */
@@ -31,7 +30,7 @@ const deadlineStepMs = 1_000
 /** A reading of the cluster time is used for this long, in milliseconds. */
 const readingMs = 60_000
 
-const timeRequest: Request = { method: 'POST', path: '/queries/admin/time', body: '', call: {}, stays: true }
+const timeRequest: Request = { method: 'POST', path: '/queries/admin/time', body: '', call: {} }
 
 /** A client id, which has one open command at a time. */
 interface Slot {
@@ -52,57 +51,71 @@ export class ExactlyOnce {
     this.#nodes = nodes
   }
 
-  /**
-   * Sends a command until a response says what became of it.
-   *
-   * @param isIdempotent true if the command does no harm when it is applied twice. It then gets no number or key
-   * @throws {ServiceError} `unavailable`: no node could respond; or a node has rejected the request, and the group may
-   * have applied an earlier copy. The outcome is then `unknown`
-   */
-  async submit(request: CallRequest, options: OnceOptions, isIdempotent: boolean): Promise<NodeResponse> {
+  /** Sends a command until a response says what became of it. @throws {ServiceError} as `Nodes.ask` */
+  async submit(
+    request: Request,
+    options: OnceOptions & Pick<Policy, 'responseTimeoutMs'>,
+  ): Promise<FinalResponse> {
     const nodes = this.#nodes
-    const { signal, idempotencyKey } = options
-    const retry = { signal, untilMs: performance.now() + (request.call.holdMs ?? 0) + nodes.deadlineMs }
-    let mayHaveApplied = false
-    request.stays = true
-    request.onNoResponse = () => {
-      mayHaveApplied = true
-    }
-    if (isIdempotent) return settle(await nodes.ask(request, retry), mayHaveApplied)
+    const { signal, responseTimeoutMs, idempotencyKey } = options
+    const untilMs = performance.now() + (request.call?.holdMs ?? 0) + nodes.deadlineMs
     if (idempotencyKey !== undefined) {
-      request.call.key = checkKey(idempotencyKey)
+      const keyed = { ...request, call: { ...request.call, key: checkKey(idempotencyKey) } }
       // An earlier call may have sent this key. So only the group can tell that the command was not applied.
-      return settle(await nodes.ask(request, retry).catch(rethrowAs('unknown')), true)
+      return nodes.ask(keyed, { signal, responseTimeoutMs, outcome: 'unknown' })
     }
-    for (let isFirst = true; ; isFirst = false) {
-      if (performance.now() - this.#readAtMs > readingMs) await this.#readTime(retry)
-      const slot = this.#number(request, retry.untilMs)
-      const response = await nodes.ask(request, retry)
-      // The slot of an abandoned call is never used again. Its next number could stop that call between two commands.
-      this.#freeSlots.push(slot)
-      if (!isFirst || !isLateAndUnapplied(response, mayHaveApplied)) return settle(response, mayHaveApplied)
+    const slot = this.#freeSlots.pop() ?? { id: randomId(), sequence: 0 }
+    const number = async (): Promise<Request> => {
+      if (performance.now() - this.#readAtMs > readingMs) await this.#readTime({ signal, untilMs })
+      return this.#number(request, slot, untilMs)
+    }
+    let numbered: Promise<Request> | undefined
+    let isFirst = true
+    const judge = (rejection: FinalResponse): 'again' | 'done' => {
+      if (!isFirst || failureOf(rejection)?.code !== 'command-expired' || rejection.outcome !== 'unapplied')
+        return 'done'
       // Cluster time has moved otherwise than this host's clock, for example while the host was suspended.
       this.#readAtMs = Number.NEGATIVE_INFINITY
-      mayHaveApplied = false
+      numbered = undefined
+      isFirst = false
+      return 'again'
     }
+    const response = await nodes.ask(() => (numbered ??= number()), {
+      signal,
+      responseTimeoutMs,
+      untilMs,
+      judge,
+    })
+    // The slot of an abandoned call is never used again: its command could still run after a later one (R10.12).
+    this.#freeSlots.push(slot)
+    return response
   }
 
-  #number({ call }: CallRequest, untilMs: number): Slot {
-    const slot = this.#freeSlots.pop() ?? { id: randomId(), sequence: 0 }
+  /** The command stays valid for as long as a stall can make the client repeat it. */
+  #number(request: Request, slot: Slot, untilMs: number): Request {
     const nowMs = performance.now()
-    const leftMs = Math.max(untilMs - nowMs, (call.holdMs ?? 0) + commandTtlMs.least)
-    call.client = slot.id
-    call.sequence = ++slot.sequence
-    const deadline = nowMs + this.#aheadMs + Math.min(leftMs, commandTtlMs.most)
-    call.deadline = deadlineStepMs * Math.ceil(deadline / deadlineStepMs)
-    return slot
+    const leftMs = Math.max(
+      untilMs + this.#nodes.extensionMs - nowMs,
+      (request.call?.holdMs ?? 0) + commandTtlMs.least,
+    )
+    const deadline =
+      deadlineStepMs *
+      Math.ceil((nowMs + this.#aheadMs + Math.min(leftMs, commandTtlMs.most)) / deadlineStepMs)
+    return { ...request, call: { ...request.call, client: slot.id, sequence: ++slot.sequence, deadline } }
   }
 
-  async #readTime(retry: RetryOptions): Promise<void> {
-    const response = await this.#nodes.ask(timeRequest, retry).catch(rethrowAs('unapplied'))
-    const { nowMs } = resultOf<{ readonly result: { readonly nowMs: number } }>(response).result
-    this.#readAtMs = performance.now()
-    this.#aheadMs = nowMs - this.#readAtMs
+  async #readTime(policy: Policy): Promise<void> {
+    try {
+      const { nowMs } = resultOf<{ result: { nowMs: number } }>(
+        await this.#nodes.ask(timeRequest, policy),
+      ).result
+      this.#readAtMs = performance.now()
+      this.#aheadMs = nowMs - this.#readAtMs
+    } catch (error) {
+      if (!(error instanceof ServiceError)) throw error
+      // The command has not been sent.
+      throw new ServiceError(error.code, error.message, { outcome: 'unapplied', cause: error.cause })
+    }
   }
 }
 
@@ -110,24 +123,3 @@ const checkKey = (key: string): string =>
   typeof key === 'string' && /^[!-~]{1,255}$/.test(key)
     ? key
     : rejectField('idempotencyKey', 'have 1 to 255 ASCII characters without spaces', key)
-
-/** @param mayHaveApplied whether a node may have received an earlier copy of the request */
-function isLateAndUnapplied(response: NodeResponse, mayHaveApplied: boolean): boolean {
-  const failure = failureOf(response)
-  const isLate = response.status === 410 && failure?.code === 'command-expired' && !failure['hasSubmitted']
-  return isLate && (!mayHaveApplied || failure['outcome'] === 'unapplied')
-}
-
-/** A rejection without an outcome, such as `unauthorized`, says nothing about earlier copies. */
-function settle(response: NodeResponse, mayHaveApplied: boolean): NodeResponse {
-  if (mayHaveApplied && !hasResult(response) && failureOf(response)?.['outcome'] === undefined)
-    throw errorOf(response, true)
-  return response
-}
-
-const rethrowAs =
-  (outcome: ServiceError['outcome']) =>
-  (error: unknown): never => {
-    if (!(error instanceof ServiceError)) throw error
-    throw new ServiceError(error.code, error.message, { outcome, cause: error.cause })
-  }

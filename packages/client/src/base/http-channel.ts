@@ -2,51 +2,43 @@
 
 import type { Attempt, Channel } from './attempt.ts'
 import { encodeJson } from './encode.ts'
+import { isUnavailable } from './errors.ts'
 import { parseJson } from './json.ts'
 import { type CallOptions, webSocketPath } from './messages.ts'
 import { protectNames } from './names.ts'
-import type { Node, NodeResponse } from './node.ts'
+import type { NodeResponse } from './request.ts'
 import { type Exchange, type Message, NoResponse, type Reply, type Transport } from './transport.ts'
 import { plainJson, typedJson } from './values.ts'
 
 /** Content type of the response to `GET /backup`. */
 export const backupType = 'application/vnd.quorate.backup'
 
-/** Returns whether a node, or a proxy in front of it, says that another node should be asked. */
-export const isUnavailable = (status: number): boolean => status >= 502 && status <= 504
-
-export interface ChannelOwner {
-  readonly node: Node
-  /** Ends an attempt, or sends it again. */
-  finish(attempt: Attempt, outcome: NodeResponse | NoResponse): void
-}
-
 export class HttpChannel implements Channel {
   heardAtMs = 0
+  isBalanced = false
   readonly transport: Transport
-  readonly #owner: ChannelOwner
-  #probe: { readonly exchange: Exchange; readonly outcome: Promise<number | NoResponse> } | null = null
+  readonly #url: string
+  /** The node that has responded first. */
+  #nodeid: string | undefined
+  #probe: { readonly exchange: Exchange; readonly outcome: Promise<NodeResponse | NoResponse> } | null = null
 
-  constructor(transport: Transport, owner: ChannelOwner) {
+  constructor(url: string, transport: Transport) {
+    this.#url = url
     this.transport = transport
-    this.#owner = owner
   }
 
   send(attempt: Attempt): void {
     this.#exchange(attempt).catch((error) => attempt.settle(Promise.reject(error)))
   }
 
-  /** Returns the status of the response. Concurrent probes share one request. */
-  probe(): Promise<number | NoResponse> {
+  /** Concurrent probes share one request. */
+  probe(): Promise<NodeResponse | NoResponse> {
     if (this.#probe !== null) return this.#probe.outcome
     const exchange = this.transport.send({ method: 'GET', path: webSocketPath, headers: {}, body: undefined })
     const outcome = exchange.reply.then(async (reply) => {
-      const end = reply instanceof NoResponse ? reply : await readText(reply, () => {})
+      const end = reply instanceof NoResponse ? reply : await this.#read(reply, () => {})
       if (this.#probe?.exchange === exchange) this.#probe = null
-      if (end instanceof NoResponse) return end
-      const { status } = reply as Reply
-      if (!isUnavailable(status)) this.heardAtMs = performance.now()
-      return status
+      return end
     })
     this.#probe = { exchange, outcome }
     return outcome
@@ -55,10 +47,10 @@ export class HttpChannel implements Channel {
   retire(): void {
     this.#probe?.exchange.abort(new Error('no response to a probe'))
     this.#probe = null
+    this.transport.closeIdle()
   }
 
   async #exchange(attempt: Attempt): Promise<void> {
-    const { node, finish } = this.#owner
     const exchange = this.transport.send(encode(attempt))
     let abortion: NoResponse | null = null
     attempt.flight = {
@@ -72,23 +64,32 @@ export class HttpChannel implements Channel {
       },
     }
     const reply = await exchange.reply
-    if (reply instanceof NoResponse) return finish(attempt, reply)
-    const { status, type } = reply
-    if (type === backupType || type.startsWith('text/event-stream'))
-      return attempt.startStream({ node, status, body: null }, reply.parts)
-    const read = await readText(reply, () => {
-      this.heardAtMs = performance.now()
-      attempt.noteProgress()
-    })
+    if (reply instanceof NoResponse) return attempt.settle(reply)
+    if (reply.type === backupType || reply.type.startsWith('text/event-stream'))
+      return attempt.startStream(this.#url, reply.parts)
+    const read = await this.#read(reply, () => attempt.noteProgress())
     // After an abort, the text may be incomplete.
-    const text = abortion ?? read
-    if (text instanceof NoResponse) return finish(attempt, text)
-    finish(attempt, { node, status, body: type.startsWith('text/plain') ? text : parseJson(text) })
+    attempt.settle(abortion ?? read)
+  }
+
+  #read({ status, type, nodeid, readText }: Reply, onPart: () => void): Promise<NodeResponse | NoResponse> {
+    this.#nodeid ??= nodeid
+    this.isBalanced ||= nodeid !== undefined && nodeid !== this.#nodeid
+    const hear = (): void => {
+      if (nodeid !== undefined || !isUnavailable(status)) this.heardAtMs = performance.now()
+      onPart()
+    }
+    return readText(hear).then(
+      (text) => ({
+        url: this.#url,
+        status,
+        body: type.startsWith('text/plain') ? text : parseJson(text),
+        isOwn: nodeid !== undefined,
+      }),
+      ({ message }: Error) => new NoResponse(message, true),
+    )
   }
 }
-
-const readText = (reply: Reply, onPart: () => void): Promise<string | NoResponse> =>
-  reply.readText(onPart).catch(({ message }: Error) => new NoResponse(message, true))
 
 const headerNames = [
   ['key', 'idempotency-key'],
@@ -98,7 +99,8 @@ const headerNames = [
   ['position', 'last-event-id'],
 ] as const
 
-function encode({ request, token }: Attempt): Message {
+function encode({ request, credentials }: Attempt): Message {
+  const token = credentials?.token
   const { method, path, body, call } = request
   const headers: Record<string, string> = token === undefined ? {} : { authorization: `Bearer ${token}` }
   if (call !== undefined) {

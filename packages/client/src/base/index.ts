@@ -29,11 +29,12 @@ export {
   webSocketPath,
 } from './messages.ts'
 export { placeholder, protectNames } from './names.ts'
-export { Node, type NodeRequest, type NodeResponse, type Request } from './node.ts'
+export { Node, type NodeRequest } from './node.ts'
 export { longWaitMs, Nodes, pause, type RetryOptions } from './nodes.ts'
 export { randomId } from './random-id.ts'
 export { readAhead } from './read-ahead.ts'
 export { isRenewal } from './renewals.ts'
+export type { NodeResponse, Request } from './request.ts'
 export { prepareAdminCall, prepareCallsOf, type SingleCall } from './single-calls.ts'
 export { formatBytes, parseSize } from './sizes.ts'
 export { NoResponse } from './transport.ts'

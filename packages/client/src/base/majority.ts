@@ -13,8 +13,12 @@ export async function askMajority(
 ): Promise<{ readonly node: Node; readonly status: Status } | null> {
   const { request, read } = prepareAdminCall('queries', 'status', undefined)
   const others = nodes.all.filter((node) => node !== nodes.current)
-  for (const response of await Promise.all(others.map((node) => nodes.attempt(node, request))))
+  const ask = async (node: Node) => ({
+    node,
+    response: await node.attempt({ ...request, responseTimeoutMs: nodes.responseTimeoutMs }),
+  })
+  for (const { node, response } of await Promise.all(others.map(ask)))
     if (!(response instanceof NoResponse) && hasResult(response) && read(response)?.quorum)
-      return { node: response.node, status: read(response) }
+      return { node, status: read(response) }
   return null
 }

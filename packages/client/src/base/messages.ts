@@ -21,18 +21,18 @@ export const holdMsMax = 50_000
 /** The options of a call. Over HTTP, they are headers and query parameters. */
 export interface CallOptions {
   /** True if the input and the result are typed JSON. Default: plain JSON. */
-  typed?: boolean | undefined
-  stale?: boolean | undefined
-  holdMs?: number | undefined
+  readonly typed?: boolean | undefined
+  readonly stale?: boolean | undefined
+  readonly holdMs?: number | undefined
   /** An idempotency key. It excludes `client`. */
-  key?: string | undefined
+  readonly key?: string | undefined
   /** A client id. It needs `sequence` and `deadline` (R10.12). */
-  client?: string | undefined
-  sequence?: number | undefined
+  readonly client?: string | undefined
+  readonly sequence?: number | undefined
   /** Cluster time after which the group rejects the command, in milliseconds. */
-  deadline?: number | undefined
+  readonly deadline?: number | undefined
   /** The last position that the client of a watch has received. */
-  position?: string | undefined
+  readonly position?: string | undefined
 }
 
 export type ClientHead =

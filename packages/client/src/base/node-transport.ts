@@ -3,23 +3,20 @@
 
 import { Agent, type ClientRequest, type IncomingMessage, request } from 'node:http'
 import { Agent as TlsAgent, request as tlsRequest } from 'node:https'
-import { connect } from 'node:net'
 import { hostname as nameOfHost } from 'node:os'
 import { basename, isAbsolute } from 'node:path'
 import { urlToHttpOptions } from 'node:url'
-import type { ClientOptions, WebSocket } from 'ws'
 import { reasonOf } from './errors.ts'
 import { webSocketPath } from './messages.ts'
+import { openWebSocket } from './node-web-socket.ts'
 import { createClientContext } from './system-trust.ts'
 import {
-  describeClose,
   type Exchange,
+  type Message,
   NoResponse,
   type Reply,
   type TlsOptions,
   type Transport,
-  type WebSocketConnection,
-  type WebSocketListener,
 } from './transport.ts'
 
 /**
@@ -55,56 +52,17 @@ export function openTransport(url: string, tls: TlsOptions): Transport {
   const options = { keepAlive: true, scheduling: 'lifo', timeout: idleMs } as const
   const secure = isSecure && { secureContext: createClientContext(tls) }
   const agent = secure ? new TlsAgent({ ...options, ...secure }) : new Agent(options)
+  const start = ({ path, ...message }: Omit<Message, 'body'>): ClientRequest =>
+    (isSecure ? tlsRequest : request)({ agent, ...place, ...message, path: prefix + path })
   return {
-    send({ method, path, headers, body }) {
-      const sent = (isSecure ? tlsRequest : request)({
-        agent,
-        ...place,
-        method,
-        path: prefix + path,
-        headers,
-      })
-      const exchange = followRequest(sent, isSecure ? 'secureConnect' : 'connect')
-      sent.end(body)
-      return exchange
+    send({ body, ...message }) {
+      return followRequest(start(message).end(body), isSecure ? 'secureConnect' : 'connect')
     },
-    openWebSocket(listener) {
-      const { socketPath } = place
-      const origin = `${isSecure ? 'wss' : 'ws'}://${isFile ? 'localhost' : new URL(url).host}`
-      const way = socketPath === undefined ? secure || {} : { createConnection: () => connect(socketPath) }
-      return openWebSocket(origin + prefix + webSocketPath, way as ClientOptions, listener)
-    },
-    close: () => agent.destroy(),
-  }
-}
-
-function openWebSocket(
-  url: string,
-  way: ClientOptions,
-  { received, closed }: WebSocketListener,
-): WebSocketConnection {
-  let socket: WebSocket | undefined
-  let isClosed = false
-  const open = async (): Promise<void> => {
-    // A process that uses only HTTP does not pay for loading the library.
-    const { WebSocket } = await import('ws')
-    if (isClosed) return
-    socket = new WebSocket(url, {
-      ...way,
-      perMessageDeflate: false,
-      finishRequest: (sent) => void sent.on('socket', (each) => each.unref()).end(),
-    })
-    socket.on('message', (frame) => received(frame.toString()))
-    socket.on('error', (error) => closed(reasonOf(error)))
-    socket.on('close', (code, reason) => closed(describeClose(code, `${reason}`)))
-  }
-  open().catch((error) => closed(reasonOf(error)))
-  return {
-    send: (frame) => socket?.send(frame),
-    close() {
-      isClosed = true
-      // The closing handshake would keep the process alive if the node hangs.
-      socket?.terminate()
+    openWebSocket: (listener) =>
+      openWebSocket((headers) => start({ method: 'GET', path: webSocketPath, headers }), listener),
+    closeIdle() {
+      // `destroy` alone would leave a socket in the pool until the next turn.
+      for (const socket of Object.values(agent.freeSockets).flat()) socket?.destroy().emit('agentRemove')
     },
   }
 }
@@ -141,6 +99,7 @@ function followRequest(sent: ClientRequest, ready: 'connect' | 'secureConnect'):
       resolve({
         status: response.statusCode ?? 0,
         type: response.headers['content-type'] ?? '',
+        nodeid: response.headers['quorate-node']?.toString(),
         parts: response,
         readText: (onPart) => readText(response, onPart),
       }),

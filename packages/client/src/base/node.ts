@@ -1,52 +1,31 @@
-// Talks to one node of the service. Calls share a WebSocket. Other requests use HTTP, and so do calls if a proxy rejects
-// the upgrade. An attempt ends with a response, or with `NoResponse`.
+// Talks to one URL: a node, or a proxy in front of one or several. Calls share a WebSocket. Other requests use HTTP, and so
+// do calls if a proxy rejects the upgrade. Nothing is sent twice here.
 
 import { TransientMap } from '@quorate/lease/internal'
 import { openTransport } from '#transport'
-import { Attempt, type Attempts, Silence, type Timeouts } from './attempt.ts'
+import { Attempt, type Attempts, type Timeouts } from './attempt.ts'
 import { type CredentialOptions, Credentials } from './credentials.ts'
-import { HttpChannel, isUnavailable } from './http-channel.ts'
-import type { CallOptions } from './messages.ts'
+import { isFromNode, isUnavailable } from './errors.ts'
+import { HttpChannel } from './http-channel.ts'
+import type { NodeResponse, Request } from './request.ts'
 import { NoResponse, type TlsOptions } from './transport.ts'
 import { fitsFrame, WebSocketChannel, type WebSocketOwner } from './web-socket-channel.ts'
 
 export interface NodeOptions extends CredentialOptions {
   /** False: each call is an HTTP request. This saves the handshake in a process that makes few calls. Default: true. */
   readonly webSocket?: boolean | undefined
+  /** Receives warnings, such as that a URL accepts no WebSocket. Default: a process warning, or `console.warn`. */
+  readonly warn?: ((message: string) => void) | undefined
 }
 
-export interface Request {
-  readonly method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'
-  /** Path with its query. Encode the names in it with `encodeURIComponent`. */
-  readonly path: string
-  /** The names must be in lower case. */
-  readonly headers?: Readonly<Record<string, string>> | undefined
-  /** Bytes and strings are sent as they are, and other objects as JSON. `headers` may have another `content-type`. */
-  readonly body?: object | string | undefined
-  /** Marks the call of an operation, which has its JSON as a string, and neither a query nor headers. */
-  readonly call?: CallOptions | undefined
-  /** Replaces the client's `responseTimeoutMs`. */
-  responseTimeoutMs?: number | undefined
-  /** Whether the attempt continues when the client switches to another node. */
-  stays?: boolean | undefined
-  /** Called after an attempt without a response, if the node may have applied the request or may still apply it. */
-  onNoResponse?: (() => void) | undefined
-}
+export const warnProcess = (message: string): void =>
+  typeof process === 'undefined' ? console.warn(message) : process.emitWarning(message, 'QuorateWarning')
 
 /** The argument of `Node.attempt`. */
 export interface NodeRequest extends Request {
   /** How long to wait for the response, and then for each further part of it, in milliseconds. */
   readonly responseTimeoutMs: number
   readonly signal?: AbortSignal | undefined
-}
-
-export interface NodeResponse {
-  readonly node: Node
-  readonly status: number
-  /** The parsed JSON, or `null` if there is none. For plain text, the text. */
-  readonly body: unknown
-  /** The bytes of an event stream or a backup. They end early, or throw, if the connection fails or falls silent. */
-  readonly stream?: AsyncIterable<Uint8Array>
 }
 
 /** Three times the interval of a stream's heartbeats. */
@@ -57,9 +36,11 @@ const upgradeRetryMs = 60_000
 
 export class Node {
   readonly url: string
-  readonly #credentials: Credentials
+  readonly credentials: Credentials
   readonly #attempts: Attempts = new TransientMap()
   readonly #owner: WebSocketOwner
+  /** `null` once it has been used. */
+  #warn: ((message: string) => void) | null
   #tls: TlsOptions
   #http: HttpChannel
   #webSocket: WebSocketChannel | null = null
@@ -72,75 +53,70 @@ export class Node {
    */
   constructor(url: string, options: NodeOptions = {}, credentials: Credentials = new Credentials(options)) {
     this.url = url
-    this.#credentials = credentials
+    this.credentials = credentials
+    this.#warn = options.warn ?? warnProcess
     this.#upgradeAtMs = options.webSocket === false ? Number.POSITIVE_INFINITY : null
     this.#owner = {
-      node: this,
-      finish: (attempt, outcome) => this.#finish(attempt, outcome),
+      url,
       doubted: (channel) => void this.#fallBack(channel),
       opened: () => {
         this.#upgradeAtMs = null
       },
     }
-    this.#tls = credentials.tls
-    this.#http = new HttpChannel(openTransport(url, this.#tls), this.#owner)
+    this.#tls = credentials.current.tls
+    this.#http = new HttpChannel(url, openTransport(url, this.#tls))
   }
 
   /** Makes one attempt with a fixed timeout. */
-  async attempt(
-    request: NodeRequest,
-    silenceMs: number = defaultSilenceMs,
-  ): Promise<NodeResponse | NoResponse> {
+  attempt(request: NodeRequest): Promise<NodeResponse | NoResponse> {
     const { responseTimeoutMs, signal } = request
-    const outcome = await this.send(
+    const attempt = this.send(
       request,
-      { responseTimeoutMs, limitMs: responseTimeoutMs, silenceMs },
+      { responseTimeoutMs, limitMs: responseTimeoutMs, silenceMs: defaultSilenceMs },
       signal,
     )
-    if (outcome instanceof Silence) outcome.attempt.abort(outcome.message)
-    return outcome
+    return attempt.outcome.then((outcome) => {
+      if (outcome instanceof NoResponse) attempt.abort(outcome.message)
+      return outcome
+    })
   }
 
-  /** Like `attempt`. If the outcome is `Silence`, the caller must abort its attempt some time. */
-  send(
-    request: Request,
-    timeouts: Timeouts,
-    signal: AbortSignal | undefined,
-  ): Promise<NodeResponse | NoResponse> {
+  /** Starts an attempt. If its outcome is `Silence`, the caller must abort it some time. */
+  send(request: Request, timeouts: Timeouts, signal: AbortSignal | undefined): Attempt {
     const attempt = new Attempt(request, timeouts, signal, this.#attempts)
     this.#dispatch(attempt)
-    return attempt.outcome
+    return attempt
   }
 
   /** Lets later calls use a new connection. Open calls and streams continue. */
   reconnect(): void {
     this.#webSocket?.retire()
+    this.#http.retire()
   }
 
-  /** Aborts all attempts, except those with `stays`. */
-  abortAttempts(): void {
+  /** Aborts the attempts that would wait for news at this node. */
+  abandon(): void {
     for (const attempt of this.#attempts.keys())
-      if (!attempt.request.stays) attempt.abort('another request to this node has failed')
+      if (attempt.timeouts.movesOn) attempt.abort('another request to this node has failed')
   }
 
   close(): void {
     for (const attempt of this.#attempts.keys()) attempt.abort('the client was closed')
-    this.#closeChannels()
-  }
-
-  #closeChannels(): void {
     this.reconnect()
-    this.#http.retire()
-    this.#http.transport.close()
   }
 
   #dispatch(attempt: Attempt): void {
-    const { token, tls } = this.#credentials
-    if (token === null) return void this.#awaitToken(attempt)
-    attempt.token = token
-    attempt.tls = tls
+    const { current } = this.credentials
+    if (current.token === null) {
+      const fail = (error: unknown): void =>
+        attempt.settle(new NoResponse(`the token function has failed: ${error}`, false))
+      return void this.credentials
+        .fetchToken()
+        .then(() => this.#attempts.get(attempt) && this.#dispatch(attempt), fail)
+    }
+    attempt.credentials = current
     try {
-      if (tls !== this.#tls) this.#switchTls(tls)
+      if (current.tls !== this.#tls) this.#switchTls(current.tls)
       const channel = fitsFrame(attempt.request) ? this.#chooseChannel() : this.#http
       channel.send(attempt)
     } catch (error) {
@@ -148,21 +124,11 @@ export class Node {
     }
   }
 
-  async #awaitToken(attempt: Attempt): Promise<void> {
-    attempt.flight = null
-    try {
-      await this.#credentials.fetchToken()
-    } catch (error) {
-      return attempt.settle(new NoResponse(`the token function has failed: ${error}`, false))
-    }
-    if (this.#attempts.get(attempt)) this.#dispatch(attempt)
-  }
-
   #switchTls(tls: TlsOptions): void {
     const transport = openTransport(this.url, tls)
-    this.#closeChannels()
+    this.reconnect()
     this.#tls = tls
-    this.#http = new HttpChannel(transport, this.#owner)
+    this.#http = new HttpChannel(this.url, transport)
   }
 
   #chooseChannel(): WebSocketChannel | HttpChannel {
@@ -176,7 +142,7 @@ export class Node {
   }
 
   #upgrade(): WebSocketChannel {
-    this.reconnect()
+    this.#webSocket?.retire()
     this.#webSocket = new WebSocketChannel(this.#http.transport, this.#owner)
     return this.#webSocket
   }
@@ -188,28 +154,25 @@ export class Node {
     const probed = await http.probe()
     clearTimeout(timer)
     if (channel.hasOpened) return
-    if (probed instanceof NoResponse || isUnavailable(probed)) channel.retire()
+    const isBroken = probed instanceof NoResponse || isUnavailable(probed.status) || !isFromNode(probed)
+    if (isBroken) channel.retire()
     // Later calls may have started another handshake meanwhile.
-    else if (!this.#webSocket?.hasOpened) this.#upgradeAtMs = performance.now() + upgradeRetryMs
+    else if (!this.#webSocket?.hasOpened) this.#useHttp(channel.closedBy)
     for (const attempt of channel.takeUnsent())
       if (probed instanceof NoResponse)
-        this.#finish(attempt, new NoResponse(probed.message, false, probed.isRefused, probed.isAccepted))
+        attempt.settle(new NoResponse(probed.message, false, probed.isRefused, probed.isAccepted))
       else this.#http.send(attempt)
   }
 
-  /** If a request has failed because of the credentials, sends it once more with new ones. */
-  #finish(attempt: Attempt, outcome: NodeResponse | NoResponse): void {
-    const isDenied = outcome instanceof NoResponse ? !outcome.mayHaveApplied : outcome.status === 401
-    if (!isDenied || !attempt.mayResend) return void attempt.settle(outcome)
-    const credentials = this.#credentials
-    attempt.mayResend = false
-    try {
-      credentials.reloadTls()
-    } catch (error) {
-      return void attempt.settle(Promise.reject(error))
+  /** @param reason `null` if the handshake is only slow. That is worth a warning if it happens twice in a row */
+  #useHttp(reason: string | null): void {
+    if (reason !== null || this.#upgradeAtMs !== null) {
+      const advice = 'Let your proxy pass the upgrade on, or set webSocket: false'
+      this.#warn?.(
+        `${this.url} opens no WebSocket (${reason ?? 'no response'}), so calls use HTTP, which is slower. ${advice}`,
+      )
+      this.#warn = null
     }
-    const hasNewToken = !(outcome instanceof NoResponse) && credentials.dropToken(attempt.token)
-    if (hasNewToken || credentials.tls !== attempt.tls) this.#dispatch(attempt)
-    else attempt.settle(outcome)
+    this.#upgradeAtMs = performance.now() + upgradeRetryMs
   }
 }

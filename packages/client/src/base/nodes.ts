@@ -1,16 +1,14 @@
-// The nodes of a service. The client asks the same node until that node stops responding, and then the next. A request
-// that a node has not responded to is sent again to another node. So each request must be harmless when it is applied
-// twice, or go through `exactlyOnce`.
+// The nodes of a service, and the one loop that repeats requests. The client asks the same URL until that stops responding,
+// and then the next. So each request must be harmless when it is applied twice, or go through `ExactlyOnce`.
 
 import { allowManyListeners } from '@quorate/lease/internal'
-import type { Timeouts } from './attempt.ts'
+import { Silence, type Timeouts } from './attempt.ts'
 import { Credentials } from './credentials.ts'
 import { checkDuration } from './encode.ts'
-import { describe, failureOf } from './errors.ts'
-import { ExactlyOnce } from './exactly-once.ts'
-import { FailedAttempts, Unavailable } from './failed-attempts.ts'
-import { isUnavailable } from './http-channel.ts'
-import { defaultSilenceMs, Node, type NodeOptions, type NodeResponse, type Request } from './node.ts'
+import { decideOutcome, describe, errorOf, hasResult, isFromNode, isUnavailable } from './errors.ts'
+import { defaultSilenceMs, Node, type NodeOptions } from './node.ts'
+import type { NodeResponse, Outcome, Request } from './request.ts'
+import { type Ended, Retries } from './retries.ts'
 import { NoResponse } from './transport.ts'
 
 export interface RetryOptions {
@@ -23,15 +21,31 @@ export interface RetryOptions {
   readonly untilMs?: number
 }
 
-/** Guides the choice of a node for an event stream. */
-interface Choice {
-  /** Node whose stream has just ended. It is asked after all others. */
-  readonly last: Node | undefined
-  readonly tryOthersOn: readonly string[]
+/** What a kind of call adds to the policy of `Nodes.ask`. */
+export interface Policy extends RetryOptions, Pick<Timeouts, 'isUrgent' | 'movesOn'> {
+  /** Replaces the client's `responseTimeoutMs`. */
+  readonly responseTimeoutMs?: number | undefined
+  /** The only URL to ask. */
+  readonly node?: Node
+  /** The outcome before the first attempt. Default: `unapplied`. */
+  readonly outcome?: Outcome
+  /** Decides what follows a node's rejection: by default, `done`. `again` asks the same node immediately. */
+  readonly judge?: (rejection: FinalResponse) => 'done' | 'again' | 'elsewhere'
 }
 
-/** Pause after all nodes have failed to respond. It doubles each time, up to `most`. */
-const pauseMs = { first: 50, most: 1_000 }
+/** The response with which `Nodes.ask` ends. */
+export interface FinalResponse extends NodeResponse {
+  readonly node: Node
+  readonly outcome: Outcome
+  /** When the attempt that got this response was sent, on the clock of `performance.now()`. */
+  readonly sentAtMs: number
+}
+
+/** Returns the request for an attempt. @param isAfterDoubt whether the last attempt may still be applied */
+type NextRequest = (isAfterDoubt: boolean) => Request | Promise<Request>
+
+/** Pause after all nodes have failed. It doubles each time, up to `most`, or `searching` if they only point elsewhere. */
+const pauseMs = { first: 50, searching: 200, most: 1_000 }
 
 /** A node may be silent for one `responseTimeoutMs` at first, and after each pause for one more, up to this factor. */
 const timeoutFactorMax = 5
@@ -74,9 +88,8 @@ export interface ClientOptions extends NodesOptions {
 export class Nodes {
   readonly responseTimeoutMs: number
   readonly deadlineMs: number
-  readonly exactlyOnce: ExactlyOnce = new ExactlyOnce(this)
   /** Time by which a stall extends the deadline of a request, in milliseconds. */
-  readonly #extensionMs: number
+  readonly extensionMs: number
   readonly #silenceMs: number
   readonly #options: NodesOptions
   /** The nodes of `urls`. */
@@ -84,6 +97,8 @@ export class Nodes {
   readonly #problems = new Map<Node, string>()
   #place = 0
   #isClosed = false
+  /** False until a URL has responded as a node. Until then, they may all be mistyped. */
+  #hasMetNode = false
 
   /**
    * @param urls an entry can also be a node, whose connection this client then shares
@@ -106,7 +121,7 @@ export class Nodes {
     this.#silenceMs = silenceMs
     this.responseTimeoutMs = responseTimeoutMs
     this.deadlineMs = deadlineMs
-    this.#extensionMs = outageDeadlineMs > deadlineMs ? outageDeadlineMs - deadlineMs : 0
+    this.extensionMs = outageDeadlineMs > deadlineMs ? outageDeadlineMs - deadlineMs : 0
     this.#options = options
     const credentials = new Credentials(options)
     this.#given = urls.map((url) => (url instanceof Node ? url : new Node(url, options, credentials)))
@@ -119,116 +134,136 @@ export class Nodes {
   }
 
   /**
-   * Sends a request until a response says what became of it.
+   * Sends a request until a node's response says what became of it.
    *
-   * @param next the request, or a function that creates it for each attempt
+   * @param next the request, or a function that returns it for each attempt. A late response counts only while the
+   * request stays the same object
    * @throws {ServiceError} `unavailable`: no node could respond, or the client was closed. If a node has said why it
-   * cannot serve the request, such as for lack of a majority, its rejection is the `cause`
+   * cannot serve the request, such as for lack of a majority, its rejection is the `cause`. `unexpected-response`: a URL
+   * leads to something else
    */
-  async ask(next: Request | (() => Request), { signal, untilMs }: RetryOptions = {}): Promise<NodeResponse> {
-    const create = typeof next === 'function' ? next : null
-    let request = create?.() ?? (next as Request)
+  async ask(next: Request | NextRequest, policy: Policy = {}): Promise<FinalResponse> {
+    const { signal } = policy
+    let request = typeof next === 'function' ? await next(false) : next
     const holdMs = request.call?.holdMs ?? 0
-    const endMs = untilMs ?? performance.now() + holdMs + this.deadlineMs
+    const startMs = performance.now()
+    const endMs = policy.untilMs ?? startMs + holdMs + this.deadlineMs
     const timer = this.#options.onWait && setTimeout(this.#reportWait, holdMs + longWaitMs)
-    let failed: FailedAttempts | undefined
+    let { outcome = 'unapplied' } = policy
+    let retries: Retries | undefined
     try {
-      for (; ; request = create?.() ?? request) {
+      for (;;) {
         signal?.throwIfAborted()
-        const node = this.current
-        const timeouts = this.#chooseTimeouts(request, endMs, failed)
-        // A stream continues after this loop, and must keep the caller's signal.
-        const stop = (create === null && failed?.signal) || signal
-        const outcome = this.#isClosed ? closed : this.#judge(await node.send(request, timeouts, stop))
-        if (!(outcome instanceof NoResponse)) return outcome
-        if (outcome.mayHaveApplied) request.onNoResponse?.()
-        failed ??= new FailedAttempts(signal, create === null)
-        failed.add(node, outcome, failed.count < this.all.length)
+        if (this.#isClosed) throw (retries ?? new Retries()).toError('The client was closed', outcome)
+        const ended = await this.#attempt(request, policy, endMs, retries)
+        outcome = decideOutcome(ended.result, outcome, hasKey(request))
+        const response = this.#accept(ended, outcome)
+        const verdict =
+          response && (hasResult(response) || response.stream ? 'done' : (policy.judge?.(response) ?? 'done'))
+        const isRenewed = verdict !== 'again' && !retries?.hasRenewed && renewCredentials(ended)
+        if (verdict === 'done' && !isRenewed) return response as FinalResponse
+        retries ??= new Retries()
+        retries.hasRenewed = isRenewed
+        if (ended.result instanceof Silence) retries.awaitLate(ended)
         // An attempt that this client has aborted says nothing about the node.
-        signal?.throwIfAborted()
-        await this.#prepareRetry(node, outcome, failed, endMs)
-        if (failed.lateResponse !== null) return failed.lateResponse
+        if (verdict !== 'again' && !isRenewed && !signal?.aborted && !this.#isClosed) {
+          const rounds = this.#moveOn(ended, verdict === 'elsewhere', retries, policy)
+          if (this.#isOver(rounds, retries, startMs, endMs)) return response ?? this.#giveUp(retries, outcome)
+          await this.#pause(rounds, retries, signal)
+        }
+        const following =
+          typeof next === 'function' && !signal?.aborted
+            ? await next(decideOutcome(ended.result) === 'unknown')
+            : request
+        if (following !== request) retries.close()
+        request = following
       }
     } finally {
       clearTimeout(timer)
-      failed?.close()
+      retries?.close()
     }
   }
 
-  #chooseTimeouts(request: Request, endMs: number, failed: FailedAttempts | undefined): Timeouts {
+  async #attempt(
+    request: Request,
+    policy: Policy,
+    endMs: number,
+    retries: Retries | undefined,
+  ): Promise<Ended> {
+    const { isUrgent, movesOn, signal } = policy
+    const node = policy.node ?? retries?.next ?? this.current
     // If all nodes are slow, each gets more time when it is asked again.
-    const factor =
-      failed === undefined ? 1 : Math.min(1 + Math.floor(failed.count / this.all.length), timeoutFactorMax)
-    const responseTimeoutMs = factor * (request.responseTimeoutMs ?? this.responseTimeoutMs)
+    const rounds = isUrgent || retries === undefined ? 0 : Math.floor(retries.count / this.all.length)
+    const responseTimeoutMs =
+      Math.min(1 + rounds, timeoutFactorMax) * (policy.responseTimeoutMs ?? this.responseTimeoutMs)
     // A call without a deadline must not stay for ever at a node on which it is stuck.
     const leftMs = Math.min(endMs - performance.now() - (request.call?.holdMs ?? 0), this.deadlineMs)
-    return { responseTimeoutMs, limitMs: Math.max(responseTimeoutMs, leftMs), silenceMs: this.#silenceMs }
+    const limitMs = Math.max(responseTimeoutMs, leftMs)
+    const attempt = node.send(
+      request,
+      { responseTimeoutMs, limitMs, silenceMs: this.#silenceMs, isUrgent, movesOn },
+      signal,
+    )
+    if (retries === undefined) return { node, attempt, result: await attempt.outcome }
+    const ended = await Promise.race([
+      retries.late,
+      attempt.outcome.then((result) => ({ node, attempt, result })),
+    ])
+    if (ended.attempt !== attempt) attempt.abort('an earlier attempt has succeeded')
+    return ended
   }
 
-  /** Switches to the next node, and pauses after each round. @throws {ServiceError} `unavailable`: the time is over */
-  async #prepareRetry(
-    node: Node,
-    { message }: NoResponse,
-    failed: FailedAttempts,
-    endMs: number,
-  ): Promise<void> {
-    if (failed.lateResponse !== null) return
-    if (this.#isClosed) throw failed.toError('The client was closed')
-    this.leave(node, message)
-    const rounds = failed.count / this.all.length
-    if (rounds >= 1 && performance.now() >= endMs + (failed.isStalled ? this.#extensionMs : 0))
-      throw failed.toError(`No node could respond. ${this.problems}`)
-    if (Number.isInteger(rounds))
-      await pause(Math.min(pauseMs.first * 2 ** (rounds - 1), pauseMs.most), failed.signal)
+  /** Returns `null` unless a node has served the request, or has rejected it for a reason that all nodes may have. */
+  #accept({ node, attempt, result }: Ended, outcome: Outcome): FinalResponse | null {
+    if (result instanceof NoResponse || !isFromNode(result)) return null
+    this.#hasMetNode = true
+    // The credential of a fallback may expire, or permit less. That is no reason to give up the other nodes.
+    if (isUnavailable(result.status) || (isDenial(result) && !this.#given.includes(node))) return null
+    this.#problems.delete(node)
+    return { ...result, node, outcome, sentAtMs: attempt.sentAtMs }
+  }
+
+  /** Chooses another connection, and if possible another URL. Returns how often all have been asked. */
+  #moveOn(ended: Ended, isSentOn: boolean, retries: Retries, policy: Policy): number {
+    const { node, attempt, result } = ended
+    const { all } = this
+    const urls = policy.node === undefined ? all.length : 1
+    retries.add(ended, retries.count < urls)
+    if (!(result instanceof NoResponse)) attempt.flight?.channel.retire()
+    if (isSentOn || retries.next !== null) retries.next = all[(all.indexOf(node) + 1) % all.length] ?? null
+    if (!isSentOn) this.leave(node, result instanceof NoResponse ? result.message : describe(result))
+    return retries.count / urls
+  }
+
+  #isOver(rounds: number, { foreign, isStalled }: Retries, startMs: number, endMs: number): boolean {
+    const isDeniedEverywhere = this.all.every((node) => isDenial(foreign.get(node)))
+    const isMistyped = !this.#hasMetNode && foreign.size > 0
+    const dueMs = isMistyped
+      ? Math.min(endMs, startMs + this.deadlineMs)
+      : endMs + (isStalled ? this.extensionMs : 0)
+    return isDeniedEverywhere || (rounds >= 1 && performance.now() >= dueMs)
+  }
+
+  #giveUp(retries: Retries, outcome: Outcome): never {
+    const [foreign] = retries.foreign.values()
+    if (foreign !== undefined && (!this.#hasMetNode || isDenial(foreign)))
+      throw errorOf({ ...foreign, outcome })
+    throw retries.toError(`No node could respond. ${this.problems}`, outcome)
+  }
+
+  /** Pauses after each round. */
+  async #pause(rounds: number, { next, late }: Retries, signal: AbortSignal | undefined): Promise<void> {
+    const ms = Math.min(pauseMs.first * 2 ** (rounds - 1), next === null ? pauseMs.most : pauseMs.searching)
+    if (Number.isInteger(rounds)) await Promise.race([late, pause(ms, signal)])
   }
 
   readonly #reportWait = (): void =>
     this.#options.onWait?.(`Waiting for ${this.problems ? `a node. ${this.problems}` : this.current.url}`)
 
-  /**
-   * Opens an event stream. If the current node rejects it with `too-many-streams` or a code in `tryOthersOn`, asks the
-   * others. If none serves it, returns the first rejection. The client's other requests stay with the current node.
-   */
-  async openStream(
-    next: () => Request,
-    retry: RetryOptions,
-    { last, tryOthersOn }: Choice,
-  ): Promise<NodeResponse> {
-    const rejection = await this.ask(next, retry)
-    const code = failureOf(rejection)?.code ?? ''
-    if (code !== 'too-many-streams' && !tryOthersOn.includes(code)) return rejection
-    const first = this.all.indexOf(last ?? rejection.node) + 1
-    for (const node of [...this.all.slice(first), ...this.all.slice(0, first)]) {
-      const response = await this.attempt(node, next(), retry.signal)
-      retry.signal?.throwIfAborted()
-      if (!(response instanceof NoResponse) && failureOf(response) === null) return response
-    }
-    return rejection
-  }
-
   /** The node that is asked at present. */
   get current(): Node {
     const { all } = this
     return all[this.#place % all.length] as Node
-  }
-
-  /** Makes one attempt with a fixed timeout. */
-  async attempt(node: Node, request: Request, signal?: AbortSignal): Promise<NodeResponse | NoResponse> {
-    if (this.#isClosed) return closed
-    const { responseTimeoutMs = this.responseTimeoutMs } = request
-    return this.#judge(await node.attempt({ ...request, responseTimeoutMs, signal }, this.#silenceMs))
-  }
-
-  /** A response after which another node should be asked also counts as `NoResponse`. */
-  #judge(response: NodeResponse | NoResponse): NodeResponse | NoResponse {
-    if (response instanceof NoResponse) return response
-    const { node, status } = response
-    // The credential of a fallback may expire, or permit less. That is no reason to give up the other nodes.
-    if ((status === 401 || status === 403) && !this.#given.includes(node))
-      return new NoResponse(describe(response), false)
-    if (isUnavailable(status)) return new Unavailable(response)
-    this.#problems.delete(node)
-    return response
   }
 
   /** Problem of each node that did not respond when it was last asked, in words. Empty if all responded. */
@@ -241,20 +276,29 @@ export class Nodes {
     for (const node of this.#given) node.close()
   }
 
-  /**
-   * Switches to the next node, and aborts what the old one has not responded to, except for requests with `stays`. Has
-   * no effect if the client has already left that node.
-   */
+  /** Switches to the next URL, together with the calls that wait for news. Has no effect if the client has already left. */
   leave(node: Node, problem: string): void {
     if (this.current !== node) return
     this.#problems.set(node, problem)
     if (this.all.length === 1) return
     this.#place = (this.#place + 1) % this.all.length
-    node.abortAttempts()
+    node.abandon()
   }
 }
 
-const closed = new NoResponse('the client was closed', false)
+const hasKey = ({ call, headers }: Request): boolean =>
+  (call?.client ?? call?.key ?? headers?.['idempotency-key']) !== undefined
+
+const isDenial = (response: NodeResponse | undefined): boolean =>
+  response?.status === 401 || response?.status === 403
+
+/** Returns whether a request has failed because of its credentials, and there are new ones. */
+function renewCredentials({ node, attempt: { credentials: used }, result }: Ended): boolean {
+  const isUnsent = result instanceof NoResponse && !result.mayHaveApplied
+  const isDenied =
+    !(result instanceof NoResponse) && (isFromNode(result) ? result.status === 401 : isDenial(result))
+  return used !== null && (isUnsent || isDenied) && node.credentials.renew(used, isDenied)
+}
 
 /** Resolves after `ms`, or earlier when the signal fires. */
 export function pause(ms: number, signal?: AbortSignal): Promise<void> {

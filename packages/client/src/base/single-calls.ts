@@ -3,9 +3,10 @@
 import type { AdminOperations } from '../types.ts'
 import type { InputOf, ResultOf, ServiceTypes } from './calls.ts'
 import { resultOf } from './errors.ts'
-import type { NodeRequest, NodeResponse } from './node.ts'
+import type { NodeResponse, Request } from './request.ts'
+
 export interface SingleCall<Result> {
-  readonly request: Pick<NodeRequest, 'method' | 'path' | 'body'>
+  readonly request: Pick<Request, 'method' | 'path' | 'body'>
   /** @throws {ServiceError} the response reports a failure */
   read(response: NodeResponse): Result
 }

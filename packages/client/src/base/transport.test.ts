@@ -25,7 +25,7 @@ for (const [name, { openTransport }] of Object.entries({ fetch: withFetch, 'node
       try {
         await check(transport)
       } finally {
-        transport.close()
+        transport.closeIdle()
         server.close().closeAllConnections()
       }
     })

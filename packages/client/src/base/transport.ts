@@ -15,8 +15,8 @@ export interface Transport {
   send(message: Message): Exchange
   /** Starts the handshake of a WebSocket. It does not keep the process alive. */
   openWebSocket(listener: WebSocketListener): WebSocketConnection
-  /** Closes the connections of HTTP. */
-  close(): void
+  /** Closes the connections of HTTP that no request uses. */
+  closeIdle(): void
 }
 
 export interface WebSocketListener {
@@ -30,10 +30,6 @@ export interface WebSocketConnection {
   send(frame: string): void
   close(): void
 }
-
-/** Describes the end of a WebSocket by its close frame (RFC 6455, section 7.4). */
-export const describeClose = (code: number, reason: string): string =>
-  `the connection has closed (${reason || `code ${code}`})`
 
 export interface Message {
   readonly method: string
@@ -58,6 +54,8 @@ export interface Reply {
   readonly status: number
   /** The content type; empty if there is none. */
   readonly type: string
+  /** The header `quorate-node`, with which a node signs its responses. */
+  readonly nodeid: string | undefined
   readonly parts: AsyncIterable<Uint8Array>
   /** @param onPart called whenever a part has arrived */
   readText(onPart: () => void): Promise<string>

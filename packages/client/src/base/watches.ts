@@ -1,9 +1,9 @@
 // Watches and events as their callers see them: whole commands, without a gap, across any number of connections.
 
-import type { CallRequest } from './calls.ts'
 import { ServiceError } from './errors.ts'
-import { follow, type ServiceEvent } from './event-stream.ts'
-import { type Nodes, pause } from './nodes.ts'
+import { follow } from './event-stream.ts'
+import type { Nodes } from './nodes.ts'
+import type { Request } from './request.ts'
 import type { Codec } from './values.ts'
 
 /** The values of a watch, or the events of a machine. It starts when it is first read. */
@@ -52,16 +52,10 @@ interface Item {
   readonly data: unknown
 }
 
-/**
- * If a node lacks the entries after a stream's position, the others are asked. While some do not respond, this is
- * repeated so often, because they may have the entries.
- */
-const roundsMax = 5
-
 export interface Source {
   readonly nodes: Nodes
   readonly codec: Codec
-  request(input: unknown): CallRequest
+  request(input: unknown, position: string | undefined): Request
 }
 
 export const watch = (source: Source, input: unknown, options: WatchOptions = {}): Stream<unknown> =>
@@ -190,37 +184,21 @@ async function* readItems(
   isPatient: boolean,
 ): AsyncGenerator<readonly Item[] | null, void> {
   let position: string | undefined
-  let rounds = 0
   const items: Item[] = []
-  const next = (): CallRequest => {
-    const made = request(input())
-    made.call.position = position
-    made.stays = true
-    return made
-  }
-  /** Returns what is complete with this event. */
-  const add = ({ event, data, id, node }: ServiceEvent): readonly Item[] | null | undefined => {
+  const options = isPatient ? { untilMs: Number.POSITIVE_INFINITY } : {}
+  for await (const { event, data, id, node } of follow(
+    nodes,
+    () => request(input(), position),
+    signal,
+    options,
+  )) {
     if (event === 'open') {
-      items.length = rounds = 0
+      items.length = 0
       onOpen?.(node.url)
-      return null
-    }
-    if (event === 'position') position = id
+      yield null
+    } else if (event === 'position') position = id
     else if (event !== 'missed') items.push({ name: event, data: codec.decode(data) })
     // A watch with a feed has no positions, so each of its items stands alone.
-    return event === 'position' || event === 'item' ? items.splice(0) : undefined
-  }
-  for (;;) {
-    const retry = (isPatient || position !== undefined) && { untilMs: Number.POSITIVE_INFINITY }
-    try {
-      for await (const event of follow(nodes, next, signal, { ...retry, tryOthersOn: ['too-old'] })) {
-        const complete = add(event)
-        if (complete !== undefined) yield complete
-      }
-    } catch (error) {
-      const isTooOld = error instanceof ServiceError && error.code === 'too-old'
-      if (!isTooOld || nodes.problems === '' || ++rounds === roundsMax) throw error
-      await pause(100, signal)
-    }
+    if (event === 'position' || event === 'item') yield items.splice(0)
   }
 }

@@ -2,7 +2,6 @@
 
 import { TransientMap } from '@quorate/lease/internal'
 import type { Attempt, Channel, Flight } from './attempt.ts'
-import type { ChannelOwner } from './http-channel.ts'
 import { parseJson } from './json.ts'
 import {
   type CallOptions,
@@ -13,10 +12,11 @@ import {
   parseMessage,
   streamWindowBytes,
 } from './messages.ts'
-import type { Request } from './node.ts'
+import type { Request } from './request.ts'
 import { NoResponse, type Transport, type WebSocketConnection } from './transport.ts'
 
-export interface WebSocketOwner extends ChannelOwner {
+export interface WebSocketOwner {
+  readonly url: string
   /** Called when the node's first message has arrived. */
   opened(): void
   /** Called if the handshake fails, or takes long. The owner may then take the calls back: see `takeUnsent`. */
@@ -34,8 +34,8 @@ export const fitsFrame = ({ call, path, body }: Request): boolean =>
 const handshakeMs = 1_000
 
 /** Browsers have no `setImmediate`. */
-const afterTurn =
-  (globalThis as { setImmediate?: (task: () => void) => unknown }).setImmediate ?? queueMicrotask
+const afterTurn = (task: () => void): unknown =>
+  ((globalThis as { setImmediate?: (task: () => void) => unknown }).setImmediate ?? queueMicrotask)(task)
 
 const encoder = new TextEncoder()
 
@@ -62,10 +62,13 @@ class OpenCall implements Flight {
 
 export class WebSocketChannel implements Channel {
   heardAtMs = 0
+  readonly isBalanced = false
   /** True if new calls need another channel. This one closes after its last call. */
   isRetired = false
   /** True from the node's first message on. */
   hasOpened = false
+  /** Why the connection has closed; `null` until it has. */
+  closedBy: string | null = null
   readonly #owner: WebSocketOwner
   readonly #connection: WebSocketConnection
   readonly #calls = new TransientMap<number, OpenCall>()
@@ -142,7 +145,8 @@ export class WebSocketChannel implements Channel {
     for (const item of this.#unsent.splice(0)) {
       if (typeof item === 'string') messages.push(item)
       else if (this.#calls.get(item.id)) {
-        const { request, token } = item.attempt
+        const { request, credentials } = item.attempt
+        const token = credentials?.token ?? undefined
         if (token !== this.#token) messages.push(formatMessage(['token', token ?? null]))
         this.#token = token
         item.isSent = true
@@ -177,14 +181,14 @@ export class WebSocketChannel implements Channel {
     // A call is missing if this client has cancelled it.
     const call = this.#calls.get(id)
     if (call === undefined) return
-    const { node, finish } = this.#owner
+    const { url } = this.#owner
     call.text += body
     if (type === 'response') {
       this.#remove(call)
-      finish(call.attempt, { node, status, body: parseJson(call.text) })
+      call.attempt.settle({ url, status, body: parseJson(call.text), isOwn: true })
     } else if (type === 'stream') {
       call.wake = () => {}
-      call.attempt.startStream({ node, status, body: null }, this.#read(call))
+      call.attempt.startStream(url, this.#read(call))
     } else if (type === 'end') this.#end(call, 'the node has cancelled the call')
     else if (call.wake === null) call.attempt.noteProgress()
     else call.wake()
@@ -211,7 +215,7 @@ export class WebSocketChannel implements Channel {
   /** Ends a stream, or a call that has no response. */
   #end(call: OpenCall, reason: string): void {
     this.#remove(call)
-    if (call.wake === null) this.#owner.finish(call.attempt, new NoResponse(reason, call.isSent))
+    if (call.wake === null) call.attempt.settle(new NoResponse(reason, call.isSent))
     else call.wake()
   }
 
@@ -221,6 +225,7 @@ export class WebSocketChannel implements Channel {
   }
 
   #close(reason: string): void {
+    this.closedBy ??= reason
     this.retire()
     if (this.hasOpened) for (const call of this.#calls.values()) this.#end(call, reason)
     else if (this.#calls.size > 0) this.#owner.doubted(this)

@@ -1,24 +1,12 @@
 // The client of the lock service. It opens sessions, and has the functions that need no session.
 
 import { ServiceCalls } from '../base/calls.ts'
+import { warnProcess } from '../base/node.ts'
 import { type ClientOptions, Nodes } from '../base/nodes.ts'
 import type { LockInfo, RequestInfo } from '../types.ts'
 import type { LockCalls } from './commands.ts'
 import { changes, watch } from './lock-info.ts'
 import { Session, type SessionOptions } from './session.ts'
-
-export interface LockClientOptions extends ClientOptions {
-  /**
-   * Receives the warning that a session is too short to survive a dead host. The same text does not come twice in a
-   * row. Default: a process warning with the code `QUORATE_SHORT_SESSION`, or `console.warn` in a browser.
-   */
-  readonly warn?: (message: string) => void
-}
-
-const warnProcess = (message: string): void =>
-  typeof process === 'undefined'
-    ? console.warn(message)
-    : process.emitWarning(message, { code: 'QUORATE_SHORT_SESSION' })
 
 /**
  * A client of the lock service. All its methods can throw a `ServiceError`. In addition to the codes that all services
@@ -48,7 +36,8 @@ export class LockClient implements AsyncDisposable {
   readonly #warn: (message: string) => void
 
   /** @throws {TypeError} an entry of `urls` is not a URL */
-  constructor({ urls, warn = warnProcess, ...options }: LockClientOptions) {
+  constructor({ urls, ...options }: ClientOptions) {
+    const { warn = warnProcess } = options
     this.#calls = new ServiceCalls(new Nodes(urls, options), 'locks')
     let last = ''
     this.#warn = (message) => {

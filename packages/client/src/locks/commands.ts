@@ -12,8 +12,9 @@ import {
   type ServiceCalls,
   ServiceRejection,
 } from '../base/calls.ts'
-import type { Request } from '../base/node.ts'
-import { pause, type RetryOptions } from '../base/nodes.ts'
+import { failureOf, ServiceError } from '../base/errors.ts'
+import { type FinalResponse, pause, type RetryOptions } from '../base/nodes.ts'
+import type { Request } from '../base/request.ts'
 import type { LocksOperations, RequestStatus } from '../types.ts'
 
 export type LockCalls = ServiceCalls<LocksOperations>
@@ -23,8 +24,8 @@ type All = LocksOperations['commands']
 /** How long a node may delay its response while nothing changes. The client then asks again. */
 export const holdMs = 15_000
 
-/** Pause before the client tries again to withdraw a request. */
-const retryMs = 1_000
+export const isUnapplied = (error: unknown): boolean =>
+  error instanceof ServiceError && error.outcome === 'unapplied'
 
 export class Commands {
   readonly calls: LockCalls
@@ -38,41 +39,44 @@ export class Commands {
     this.session = session
   }
 
-  /** Increases when a command gets no response: that command may still be applied. */
-  get generation(): number {
-    return this.#generation
-  }
-
   /**
    * Sends a command until a node responds to it.
    *
    * @param fields returns the input for each attempt
+   * @param options with `insists`, only the end of the session ends the attempts
    * @throws {ServiceError} the service rejects it, or no node responds
    * @throws the signal's reason
    */
   async send<Name extends 'acquire' | 'release' | 'proclaim' | 'setValue'>(
     name: Name,
     fields: () => Omit<InputOf<All[Name]>, 'session' | 'generation'>,
-    retry: RetryOptions & HoldOptions = this.retryOptions(),
+    options: RetryOptions & HoldOptions & { readonly insists?: true } = this.retryOptions(),
   ): Promise<ResultOf<All[Name]>> {
     const { calls, session } = this
-    const next = (): Request => {
-      const generation = this.#generation
-      const onNoResponse = (): void => {
-        if (this.#generation === generation) this.#generation += 1
-      }
-      const input = { session, generation, ...fields() } as InputOf<All[Name]>
-      const request = calls.request('commands', name, input, retry.holdMs)
-      request.onNoResponse = onNoResponse
-      return request
+    const { holdMs, insists, ...retry } = options
+    let generation = this.#generation
+    const supersede = (): void => {
+      this.#generation = Math.max(this.#generation, generation + 1)
     }
-    for (;;)
-      try {
-        return calls.read(await calls.nodes.ask(next, retry))
-      } catch (error) {
-        if (!(error instanceof ServiceRejection) || error.code !== 'superseded') throw this.#noteEnd(error)
-        this.#generation = Math.max(this.#generation, error.details['generation'] as number)
-      }
+    const next = (isAfterDoubt: boolean): Request => {
+      if (isAfterDoubt) supersede()
+      generation = this.#generation
+      return calls.request('commands', name, { session, generation, ...fields() } as InputOf<All[Name]>, {
+        holdMs,
+      })
+    }
+    const judge = (rejection: FinalResponse): 'again' | 'elsewhere' | 'done' => {
+      const { code, data } = failureOf(rejection) ?? { code: '', data: null }
+      if (code !== 'superseded') return insists && code !== 'session-ended' ? 'elsewhere' : 'done'
+      this.#generation = Math.max(this.#generation, (data as { readonly generation: number }).generation)
+      return 'again'
+    }
+    try {
+      return calls.read(await calls.nodes.ask(next, { ...retry, judge, movesOn: true }))
+    } catch (error) {
+      if (!isUnapplied(error)) supersede()
+      throw this.#noteEnd(error)
+    }
   }
 
   /** Returns what became of a lock request. */
@@ -91,9 +95,9 @@ export class Commands {
   }
 
   /** Cancels a lock request, whether it waits or was granted. */
-  async cancel(id: string, retry?: RetryOptions): Promise<void> {
+  async cancel(id: string, insists?: true): Promise<void> {
     try {
-      await this.send('release', () => ({ id }), retry)
+      await this.send('release', () => ({ id }), { ...this.retryOptions(), ...(insists && { insists }) })
     } catch (error) {
       // The end of the session also ends its requests.
       if (!this.lease.signal.aborted) throw error
@@ -101,15 +105,15 @@ export class Commands {
   }
 
   /**
-   * Cancels a lock request that nobody needs any more. If this fails, tries again in the background until the session
-   * ends. Otherwise the service could later grant a lock that nobody would release.
+   * Cancels a lock request that nobody needs any more. After `deadlineMs`, this continues in the background until the
+   * session ends. Otherwise the service could later grant a lock that nobody would release.
    */
   async withdraw(id: string): Promise<void> {
-    try {
-      await this.cancel(id, this.retryOptions(this.lease.signal, 0))
-    } catch {
-      void pause(retryMs, this.lease.signal).then(() => this.withdraw(id))
-    }
+    const done = new AbortController()
+    const finish = (): void => done.abort()
+    // Only a closed client throws, and its session expires.
+    this.cancel(id, true).then(finish, finish)
+    await pause(this.calls.nodes.deadlineMs, done.signal)
   }
 
   /** Ends the lease if the error says that the session has ended. Returns the error. */

@@ -1,9 +1,7 @@
 // Keeps a session alive. Each confirmed renewal extends the client's lease, and names the TTL by which it does.
 
-import { ServiceError } from '../base/errors.ts'
-import type { Node } from '../base/node.ts'
-import { pause } from '../base/nodes.ts'
-import { NoResponse } from '../base/transport.ts'
+import { failureOf } from '../base/errors.ts'
+import { type FinalResponse, pause } from '../base/nodes.ts'
 import type { Commands } from './commands.ts'
 import { renewalDelayMs } from './session-ttl.ts'
 
@@ -18,69 +16,36 @@ export interface Opening {
 /** Longest wait for a response, as a part of the usable time. If a node hangs, there is time to try two other nodes. */
 const responsePart = 1 / 5
 
-export class KeepAlive {
-  /** The TTL that the service named last. */
-  ttlMs: number
-  readonly #commands: Commands
-  readonly #graceMs: number
+/** Another node may accept a token that this node rejects, for example because its clock is wrong. */
+const judge = (rejection: FinalResponse) =>
+  failureOf(rejection)?.code === 'session-ended' ? 'done' : 'elsewhere'
 
-  /**
-   * Keeps a session alive until it ends. If a node does not respond soon, the client continues with the next one. A
-   * late response still counts: a session must not expire because all nodes are slow.
-   */
-  constructor(commands: Commands, { sentAtMs, ttlMs, graceMs }: Opening) {
-    this.ttlMs = ttlMs
-    this.#commands = commands
-    this.#graceMs = graceMs
-    void this.#run(sentAtMs)
-  }
-
-  /** How long the holder may use the session, counted from when the client sent a message that was confirmed. */
-  get #safeMs(): number {
-    return Math.max(1, this.ttlMs - this.#graceMs)
-  }
-
-  async #run(openedAtMs: number): Promise<void> {
-    const { calls, lease } = this.#commands
-    const { nodes } = calls
-    const { signal } = lease
-    await pause(renewalDelayMs(openedAtMs, this.#safeMs, true), signal)
-    // If this loop renewed an ended lease, the locks would stay blocked for longer, although nobody uses them.
-    while (!signal.aborted) {
-      const { current: node } = nodes
-      const sentAtMs = performance.now()
-      const responseTimeoutMs = Math.min(nodes.responseTimeoutMs, this.#safeMs * responsePart)
-      const isConfirmed = await Promise.race([
-        this.#confirm(node, sentAtMs),
-        pause(responseTimeoutMs, signal),
-      ])
-      if (isConfirmed === undefined && !signal.aborted) {
-        node.reconnect()
-        nodes.leave(node, `no response in ${Math.round(responseTimeoutMs)} ms`)
-      }
-      await pause(renewalDelayMs(sentAtMs, this.#safeMs, isConfirmed === true), signal)
+/**
+ * Renews a session until it ends. If a node does not respond soon, the client continues with the next one. A late
+ * response still counts: a session must not expire because all nodes are slow.
+ *
+ * @param onTtl receives the TTL of each renewal
+ */
+export async function keepAlive(
+  { calls, lease, session }: Commands,
+  opening: Opening,
+  onTtl: (ttlMs: number) => void,
+): Promise<void> {
+  const { signal } = lease
+  const request = calls.request('commands', 'keepAlive', { session })
+  try {
+    for (let { sentAtMs, ttlMs } = opening; ; onTtl(ttlMs)) {
+      const safeMs = Math.max(1, ttlMs - opening.graceMs)
+      await pause(renewalDelayMs(sentAtMs, safeMs, true), signal)
+      const responseTimeoutMs = Math.min(calls.nodes.responseTimeoutMs, safeMs * responsePart)
+      // An ended lease is not renewed. Its locks would stay blocked for longer, although nobody uses them.
+      const policy = { signal, untilMs: Number.POSITIVE_INFINITY, responseTimeoutMs, isUrgent: true, judge }
+      const response = await calls.nodes.ask(request, policy)
+      ttlMs = calls.read<{ readonly ttlMs: number }>(response).ttlMs
+      sentAtMs = response.sentAtMs
+      lease.extend(sentAtMs + ttlMs)
     }
-  }
-
-  /** Asks a node to keep the session alive. Returns whether the group has confirmed it. */
-  async #confirm(node: Node, sentAtMs: number): Promise<boolean> {
-    const { calls, lease, session } = this.#commands
-    const request = {
-      ...calls.request('commands', 'keepAlive', { session }),
-      responseTimeoutMs: this.#safeMs,
-      stays: true,
-    }
-    try {
-      const response = await calls.nodes.attempt(node, request, lease.signal)
-      if (response instanceof NoResponse) throw response
-      this.ttlMs = calls.read<{ readonly ttlMs: number }>(response).ttlMs
-      lease.extend(sentAtMs + this.ttlMs)
-      return true
-    } catch (error) {
-      if (error instanceof ServiceError && error.code === 'session-ended') lease.end(error)
-      // Another node may accept a token that this node rejects, for example because its clock is wrong.
-      else if (!lease.signal.aborted) calls.nodes.leave(node, (error as Error | NoResponse).message)
-      return false
-    }
+  } catch (error) {
+    lease.end(error as Error)
   }
 }

@@ -5,7 +5,7 @@ import { ServiceRejection } from '../base/calls.ts'
 import { checkDuration } from '../base/encode.ts'
 import { ServiceError } from '../base/errors.ts'
 import type { RequestStatus, WantedLock } from '../types.ts'
-import { type Commands, Either, holdMs } from './commands.ts'
+import { type Commands, Either, holdMs, isUnapplied } from './commands.ts'
 
 /** A lock to acquire. A plain name asks for the lock exclusively. */
 export type Want = string | WantedLock
@@ -68,7 +68,6 @@ export async function acquire(
   const { signal, waitMs = Number.POSITIVE_INFINITY, owner = id, ...rest } = options
   checkDuration('waitMs', waitMs)
   const isEndless = waitMs === Number.POSITIVE_INFINITY
-  const { generation } = commands
   signal?.throwIfAborted()
   const endMs = performance.now() + waitMs
   using either = signal && new Either(commands.lease.signal, signal)
@@ -84,14 +83,11 @@ export async function acquire(
     response = await commands.send('acquire', fields, hold)
     isAccepted = true
     while (response.status === 'waiting') response = await commands.status(id, hold)
-  } catch (thrown) {
+  } catch (error) {
+    if (isAccepted || !isUnapplied(error)) await commands.withdraw(id)
     // The node reports a deadlock after a command that has only counted the work of its search.
-    const isDeadlock = thrown instanceof ServiceRejection && thrown.code === 'deadlock'
-    const error = isDeadlock ? new ServiceRejection(thrown.code, thrown.message, thrown.data) : thrown
-    // A rejected request need not be withdrawn, unless a node may still apply an earlier attempt of it. That is
-    // possible if a command got no response, which increases `generation`.
-    const isRefused = !isAccepted && error instanceof ServiceError && error.outcome === 'unapplied'
-    if (!isRefused || commands.generation !== generation) await commands.withdraw(id)
+    if (error instanceof ServiceRejection && error.code === 'deadlock')
+      throw new ServiceRejection(error.code, error.message, error.data, 'unapplied')
     throw error
   }
   // If this process was paused before it could read the response, others may have got the locks since.

@@ -8,7 +8,7 @@ import { ServiceError } from '../base/errors.ts'
 import { randomId } from '../base/random-id.ts'
 import type { LocksOperations } from '../types.ts'
 import { Commands, type LockCalls } from './commands.ts'
-import { KeepAlive, type Opening } from './keep-alive.ts'
+import { keepAlive, type Opening } from './keep-alive.ts'
 import { type AcquireOptions, acquire, Lock, type Want, wantsOf } from './lock.ts'
 import { LossWatcher } from './loss-watcher.ts'
 import { defaultGraceMs, shortSessionWarning } from './session-ttl.ts'
@@ -59,9 +59,9 @@ export class Session implements AsyncDisposable {
   readonly id: string
   /** The `graceMs` of the options, or its default. */
   readonly graceMs: number
-  readonly #keepAlive: KeepAlive
   readonly #commands: Commands
   readonly #lossWatcher: LossWatcher
+  #ttlMs: number
   #lastId = 0
   /** Settles when `close` has ended the session at the service. */
   #closed = Promise.resolve()
@@ -106,15 +106,15 @@ export class Session implements AsyncDisposable {
     this.graceMs = graceMs
     this.#commands = new Commands(calls, new RenewableLease(sentAtMs + ttlMs, { graceMs, reason }), id)
     this.#lossWatcher = new LossWatcher(this.#commands)
-    this.#keepAlive = new KeepAlive(this.#commands, opening)
+    this.#ttlMs = ttlMs
+    void keepAlive(this.#commands, opening, (renewedMs) => {
+      this.#ttlMs = renewedMs
+    })
   }
 
-  /**
-   * The `ttlMs` of the options, or its default. The default can change with each
-   * renewal.
-   */
+  /** The `ttlMs` of the options, or its default. The default can change with each renewal. */
   get ttlMs(): number {
-    return this.#keepAlive.ttlMs
+    return this.#ttlMs
   }
 
   /** Fires when the session and its locks are lost, or may be lost soon. The reason is a `ServiceError`. */
@@ -144,7 +144,9 @@ export class Session implements AsyncDisposable {
   async acquire(wants: Want | readonly Want[], options: AcquireOptions = {}): Promise<Lock> {
     const lock = await this.#acquire(wants, options)
     if (lock !== null) return lock
-    throw new ServiceError('timeout', `${inWords(wants)} could not be acquired within ${options.waitMs} ms`)
+    throw new ServiceError('timeout', `${inWords(wants)} could not be acquired within ${options.waitMs} ms`, {
+      outcome: 'unapplied',
+    })
   }
 
   /** Acquires locks without waiting. Returns `null` if they cannot all be granted immediately. */

@@ -341,7 +341,17 @@ export class HistoryLog {
           const end = this.#hasParts ? fullName.indexOf('/') : -1
           const [part, name] = [end < 0 ? null : fullName.slice(0, end), fullName.slice(end + 1)]
           const outcome = outcomeOf(response, errors[place])
-          return [{ kind: kinds[phase], part, name, input, origin, outcome, ...(caller !== undefined && { caller }) }]
+          return [
+            {
+              kind: kinds[phase],
+              part,
+              name,
+              input,
+              origin,
+              outcome,
+              ...(caller !== undefined && { caller }),
+            },
+          ]
         },
       ),
     )

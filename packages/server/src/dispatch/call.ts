@@ -1,22 +1,20 @@
 // The calls that the code of queries and commands gets. service/call.ts describes them.
 
-import { hash } from 'node:crypto'
 import type { Identity, Page } from '@quorate/client'
 import type { Caller } from '@quorate/core'
 import { QuorateError, Rejection } from '@quorate/core'
 import { Scope } from '../access/prefixes.ts'
 import { callerOf } from '../access/users.ts'
-import { RequestError } from '../errors.ts'
+import { RequestError, ServiceBug } from '../errors.ts'
 import type { FairScheduler } from '../overload/fair-scheduler.ts'
 import type { Call, QueryCall } from '../service/call.ts'
-import type { ServiceVersion } from '../service/define-service.ts'
 import type { AnyOperation } from '../service/operation.ts'
 import type { PageEntry, PageInput } from '../service/pages.ts'
 import { fillPage, listAfter } from '../service/pages.ts'
 import type { ServiceNode } from '../service/service-node.ts'
 import { checkSynchronous } from '../service/shorthand.ts'
 import type { CallRequest, CheckedCall, Peer } from './dispatcher.ts'
-import type { CallFacts } from './failures.ts'
+import { type Progress, progressAfter } from './failures.ts'
 import type { Instance } from './services.ts'
 import { reportIfSlow } from './slow-queries.ts'
 
@@ -143,14 +141,10 @@ const submitters: ProxyHandler<CommandCall> = {
 
 export class CommandCall extends ReadCall implements Call {
   readonly idempotencyKey: string | undefined
-  readonly #statuses: ServiceVersion['statuses']
+  progress: Progress = 'untouched'
   readonly #checked: CheckedCall | null
   readonly #idempotency: CallRequest['idempotency']
-  #submissions = 0
-  /** Number of commands that were applied, or still may be. */
-  #effective = 0
-  /** Number of these that came too late, so that only an earlier copy of them can have been applied. */
-  #forgotten = 0
+  #hasSubmitted = false
 
   /** @param checked `null` in a hand-written route */
   constructor(
@@ -162,7 +156,6 @@ export class CommandCall extends ReadCall implements Call {
     super(instance, request, checked?.name ?? 'routes', scheduler)
     const given = request.idempotency
     this.idempotencyKey = given?.sequence === undefined ? given?.key : `${given.sequence}${given.key}`
-    this.#statuses = instance.version.statuses
     this.#checked = checked
     this.#idempotency = checked?.operation.idempotent ? undefined : request.idempotency
   }
@@ -171,34 +164,27 @@ export class CommandCall extends ReadCall implements Call {
     return new Proxy(this, submitters)
   }
 
-  /** The facts that decide the outcome of a failure. */
-  get facts(): CallFacts {
-    return {
-      statuses: this.#statuses,
-      hasKey: this.idempotencyKey !== undefined,
-      isRemembered: this.#idempotency !== undefined && this.#submissions > 0,
-      isOnlyLate: this.#forgotten === this.#effective,
-      mayHaveApplied: this.#effective > 0,
-    }
-  }
-
-  /** Code that has returned may have changed anything, even without `submit`. */
-  noteSuccess(): void {
-    this.#effective += 1
-  }
-
+  /** @throws {ServiceBug} `second-command` */
   submitCommand(name: string, input: unknown): Promise<unknown> {
-    const position = this.#submissions++
+    // A retry of the call would get the first command's old outcome, but would compute the second from the new state.
+    if (this.#hasSubmitted)
+      throw new ServiceBug(
+        500,
+        'second-command',
+        `The operation has tried to submit a second command, '${name}'`,
+        new Error('Do all changes in one reducer'),
+      )
+    this.#hasSubmitted = true
     const retry = this.#checked?.operation.retry
-    if (retry === undefined) return this.#submit(name, input, position)
-    return this.#submitWhenAllowed(retry, (retryOn) => this.#submit(name, input, position, retryOn))
+    if (retry === undefined) return this.#submit(name, input)
+    return this.#submitWhenAllowed(retry, (retryOn) => this.#submit(name, input, retryOn))
   }
 
-  async #submit(name: string, input: unknown, position: number, retryOn?: string): Promise<unknown> {
+  async #submit(name: string, input: unknown, retryOn?: string): Promise<unknown> {
     const checked = this.#checked
     const idempotency = this.#idempotency && {
       client: this.identity.name,
-      key: deriveKey(this.#idempotency.key, position),
+      key: this.#idempotency.key,
       sequence: this.#idempotency.sequence,
       notAfterMs: this.#idempotency.notAfterMs,
       // The request as the client sent it: a schema or the code may add another random value to each copy.
@@ -209,12 +195,17 @@ export class CommandCall extends ReadCall implements Call {
       this.node.submitWith({ idempotency, caller: this.caller, isParsed: true }),
       name,
     )
-    this.#effective += 1
+    this.progress = 'in-doubt'
     try {
-      return await submit(input)
+      const result = await submit(input)
+      this.progress = 'applied'
+      return result
     } catch (error) {
-      if (!(error instanceof QuorateError) || error.outcome !== 'unknown') this.#effective -= 1
-      else if (error.code === 'CommandExpired') this.#forgotten += 1
+      // The group does not remember the rejection that a blocking command waits out.
+      const isRemembered = !(error instanceof Rejection && error.code === retryOn)
+      const progress = progressAfter(error)
+      const isForAll = isRemembered && (idempotency !== undefined || this.idempotencyKey === undefined)
+      this.progress = progress === 'rejected' && !isForAll ? 'untouched' : progress
       throw error
     }
   }
@@ -259,7 +250,3 @@ export class CommandCall extends ReadCall implements Call {
     return submit()
   }
 }
-
-/** Each command of a call has its own key. No key of a client has a space after a digit, so they cannot be the same. */
-const deriveKey = (key: string, position: number): string =>
-  position === 0 ? key : `${position} ${hash('sha256', key, 'base64url')}`

@@ -106,7 +106,6 @@ export class Dispatcher {
    */
   prepare(target: Target, peer: Peer, decode: () => CallRequest): () => Promise<CallResult> {
     const { audit, failures } = this.#options
-    let hasKey = false
     const describe = (): AuditedRequest => ({
       identity: peer.identity,
       from: peer.address,
@@ -116,7 +115,6 @@ export class Dispatcher {
     try {
       checkRule(peer.identity, target.rule)
       const request = decode()
-      hasKey = request.idempotency !== undefined
       const call = this.#check(target, request)
       const rule = auditRuleOf(call.operation)
       if (!isAudited(rule, peer.identity)) return () => this.#run(call)
@@ -130,7 +128,7 @@ export class Dispatcher {
         return result
       }
     } catch (error) {
-      const failure = failures.describe(error, { hasKey })
+      const failure = failures.describe(error)
       if (isAudited(target.audit, peer.identity)) audit.reject(describe(), failure.status)
       throw failure
     }
@@ -150,7 +148,10 @@ export class Dispatcher {
     try {
       return await code(call)
     } catch (error) {
-      throw this.#options.failures.describe(error, call.facts)
+      throw this.#options.failures.describe(error, {
+        statuses: instance.version.statuses,
+        progress: call.progress,
+      })
     }
   }
 
@@ -184,10 +185,11 @@ export class Dispatcher {
       const value = await (operation.waits
         ? polls.hold(request.peer, isCommand, limitHold(checked), run)
         : run(null))
-      command?.noteSuccess()
+      // Code that has returned may have changed anything, even without `submit`.
+      if (command !== null) command.progress = 'applied'
       return await scheduler.call(request.peer.client, 'encode', () => encodeResult(checked, value))
     } catch (error) {
-      const facts = { statuses: instance.version.statuses, codec: request.codec, ...command?.facts }
+      const facts = { statuses: instance.version.statuses, codec: request.codec, progress: command?.progress }
       throw failures.describe(isCommand ? error : blameQuery(name, error), facts)
     } finally {
       releaseInput?.()

@@ -5,30 +5,40 @@ import type { QuorateErrorCode } from '@quorate/core'
 import { QuorateError, Rejection } from '@quorate/core'
 import { RequestError, ServiceBug } from '../errors.ts'
 import type { Log } from '../overload/log-limits.ts'
+
+/**
+ * How far a call has got with its command. This alone decides the outcome of a failure, whatever the code of the
+ * operation has made of the error.
+ *
+ * - `untouched`: this copy of the call has done nothing. Only its client knows whether there was an earlier one.
+ * - `rejected`: the group has rejected the command, and with it all copies that have the same key.
+ * - `in-doubt`: the command may have been applied, or may be applied later.
+ * - `applied`: it was applied, and the call has failed afterwards.
+ */
+export type Progress = 'untouched' | 'rejected' | 'in-doubt' | 'applied'
+
+const outcomes = {
+  untouched: undefined,
+  rejected: 'unapplied',
+  'in-doubt': 'unknown',
+  applied: 'unknown',
+} as const
+
 /** The facts about a call that decide how its failure is reported. */
 export interface CallFacts {
   /** Statuses of rejections, by their codes. Default: 409. */
   readonly statuses?: Readonly<Record<string, number | undefined>> | undefined
   /** Encodes the data of a rejection as the field `data`. Default: its fields become those of the error. */
   readonly codec?: Codec
-  /** True if the call has an idempotency key, so that an earlier copy may have been applied. */
-  readonly hasKey?: boolean
-  /** True if a command was submitted with this key. If it is rejected, so are all its copies. */
-  readonly isRemembered?: boolean
-  /** True if a command of this call was applied, or still may be. Default: nobody has kept track. */
-  readonly mayHaveApplied?: boolean
-  /** True if this copy of the call has done nothing. Only its client knows whether there was an earlier one. */
-  readonly isOnlyLate?: boolean
+  /** Default: `untouched`. */
+  readonly progress?: Progress | undefined
 }
 
 interface Failure
   extends Pick<RequestError, 'status' | 'code' | 'message'>,
     Partial<Pick<RequestError, 'headers' | 'details'>> {
-  /**
-   * Whether the command may have been applied. With the status 503 or 504, it concerns this request. Otherwise, it
-   * concerns all requests with the same idempotency key.
-   */
-  readonly outcome?: 'unapplied' | 'unknown' | undefined
+  /** True if the error itself says that something may have changed, even without `call.submit`. */
+  readonly isInDoubt?: boolean
 }
 
 export class Failures {
@@ -44,44 +54,39 @@ export class Failures {
     this.#showsBugs = showsBugs
   }
 
-  /**
-   * Returns the failure of a call that has thrown an error. Logs the error if it is a bug.
-   * The detail `hasSubmitted` tells a client that it must not send the call again with a new key.
-   */
+  /** Returns the failure of a call that has thrown an error. Logs the error if it is a bug. */
   describe(error: unknown, facts: CallFacts = {}): RequestError {
-    const found = this.#classify(error, facts)
-    const { status, code, message, outcome, headers, details } = facts.mayHaveApplied
-      ? markUnknown({ ...found, details: { ...found.details, hasSubmitted: !facts.isOnlyLate } })
-      : found
-    return new RequestError(status, code, message, {
+    const { status, code, message, headers, details, isInDoubt } = this.#classify(error, facts)
+    const { progress = 'untouched' } = facts
+    const outcome = isInDoubt ? 'unknown' : outcomes[progress]
+    // 503 means that this request was not applied and never will be. 504 means that it may have been, or may be later.
+    const isTimeout = status === 503 && outcome === 'unknown'
+    return new RequestError(isTimeout ? 504 : status, code, isTimeout ? unknown : message, {
       ...(headers && { headers }),
       details: { ...details, ...(outcome && { outcome }) },
     })
   }
 
   #classify(error: unknown, facts: CallFacts): Failure {
-    // An earlier copy of a request with a key may have been applied through a node with another build.
-    if (error instanceof ServiceBug) return this.#reportBug(error, !facts.hasKey)
+    if (error instanceof ServiceBug) return this.#reportBug(error)
     if (error instanceof RequestError) return { ...error, message: error.message }
     if (error instanceof Rejection) return this.#describeRejection(error, facts)
+    // Code that has failed in an unforeseen way may have changed anything.
     if (!(error instanceof QuorateError) || error.code === 'BadOption')
-      return this.#reportBug(new ServiceBug(500, 'internal', 'Internal error', error), false)
+      return { ...this.#reportBug(new ServiceBug(500, 'internal', 'Internal error', error)), isInDoubt: true }
     const { code, message, outcome, cause = error } = error
-    if (code === 'CommandFailed') {
-      const bug = new ServiceBug(500, 'reducer-failed', 'The reducer has failed, and changed nothing', cause)
-      return this.#reportBug(bug, facts.mayHaveApplied === false && (facts.isRemembered || !facts.hasKey))
-    }
+    if (code === 'CommandFailed')
+      return this.#reportBug(
+        new ServiceBug(500, 'reducer-failed', 'The reducer has failed, and changed nothing', cause),
+      )
     const failure = clientFailures[code]
-    if (failure !== undefined) return { ...failure, message, ...(code === 'CommandExpired' && { outcome }) }
-    if (outcome === 'unknown') return markUnknown({ status: 503, code: httpCode(code), message })
+    if (failure !== undefined) return { ...failure, message }
+    if (outcome === 'unknown') return { status: 503, code: httpCode(code), message, isInDoubt: true }
     const named = code === 'DeadlineExceeded' && !this.#hasMajority() ? 'NoQuorum' : code
-    return { status: 503, code: httpCode(named), message: hints[named] ?? message, outcome: 'unapplied' }
+    return { status: 503, code: httpCode(named), message: hints[named] ?? message }
   }
 
-  #describeRejection(
-    { code, message, data }: Rejection,
-    { statuses = {}, codec, isRemembered }: CallFacts,
-  ): Failure {
+  #describeRejection({ code, message, data }: Rejection, { statuses = {}, codec }: CallFacts): Failure {
     try {
       // Clients recognize a rejection by its field `data`.
       const details = codec === undefined ? (data as object) : { data: codec.encode(data) ?? null }
@@ -90,33 +95,32 @@ export class Failures {
         code,
         message,
         details,
-        outcome: isRemembered ? 'unapplied' : undefined,
       }
     } catch (cause) {
       return this.#reportBug(
         new ServiceBug(500, 'bad-result', `The data of the rejection '${code}' cannot be sent`, cause),
-        false,
       )
     }
   }
 
-  #reportBug(bug: ServiceBug, isUnapplied: boolean): Failure {
+  #reportBug(bug: ServiceBug): Failure {
     const { status, code, message, cause } = bug
-    const outcome = isUnapplied ? 'unapplied' : undefined
     this.log.error(code === 'internal' ? cause : bug)
-    if (!this.#showsBugs)
-      return { status, code, outcome, message: `${message}. The log of this node has the details` }
+    if (!this.#showsBugs) return { status, code, message: `${message}. The log of this node has the details` }
     const { message: detail = String(cause), stack } = Object(cause) as Partial<Error>
-    return { status, code, outcome, message: `${message}: ${detail}`, details: { stack } }
+    return { status, code, message: `${message}: ${detail}`, details: { stack } }
   }
 }
 
-/** 503 means that the command was not applied and never will be. 504 means that it may have been, or may be later. */
-const markUnknown = (failure: Failure): Failure => ({
-  ...failure,
-  ...(failure.status === 503 && { status: 504, message: unknown }),
-  outcome: 'unknown',
-})
+/** Returns how far a command has got whose submission has failed. */
+export function progressAfter(error: unknown): Progress {
+  if (error instanceof Rejection) return 'rejected'
+  if (!(error instanceof QuorateError)) return 'in-doubt'
+  if (error.code === 'CommandFailed') return 'rejected'
+  // After its grace, the group has forgotten whether an earlier copy was applied (R10.8).
+  if (error.code === 'CommandExpired') return error.outcome === 'unknown' ? 'untouched' : 'rejected'
+  return error.outcome === 'unknown' || error.code === 'KeyReused' ? 'in-doubt' : 'untouched'
+}
 
 /** Returns the body of a response. The details come last, but cannot replace the code and the message. */
 export const formatFailure = ({ code, message, details }: RequestError): object => ({
@@ -140,7 +144,7 @@ const clientFailures: { readonly [Code in QuorateErrorCode]?: Omit<Failure, 'mes
   Unserializable: { status: 400, code: 'bad-request' },
   CommandExpired: { status: 410, code: 'command-expired' },
   // A retry gets this, too, if its operation submits another command than at first.
-  KeyReused: { status: 422, code: 'key-reused', outcome: 'unknown' },
+  KeyReused: { status: 422, code: 'key-reused' },
   MetadataFull: { status: 507, code: 'metadata-full' },
   TooManyKeys: { status: 429, code: 'too-many-keys' },
 }

@@ -186,10 +186,13 @@ test('a node that shuts down answers its waiting clients, and accepts no more', 
 test('a client that is busy while a node shuts down learns the outcome of each change', async (context) => {
   const group = await context.open()
   const urls = [1, 2].map((nodeid) => group.url(nodeid))
-  const onNoResponse = () => unreachable('A request may have been applied, but got no answer')
-  const request = { method: 'POST', path: '/value', body: { by: 0 }, stays: true, onNoResponse } as const
+  const request = { method: 'POST', path: '/value', body: { by: 0 } } as const
   const clients = Array.from({ length: 8 }, () => new Nodes(urls, { responseTimeoutMs: 60_000 }))
-  const change = async (nodes: Nodes) => is((await nodes.ask(() => request)).status, 200)
+  const change = async (nodes: Nodes) => {
+    const next = (isAfterDoubt: boolean) =>
+      isAfterDoubt ? (unreachable('A request may have been applied, but got no response') as never) : request
+    is((await nodes.ask(next)).status, 200)
+  }
   await Promise.all(clients.map(change))
   let isClosed = false
   const busy = clients.map(async (nodes) => {

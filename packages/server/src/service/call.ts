@@ -77,8 +77,11 @@ export interface Call<M extends Machine = Machine, Context = unknown, Scopes ext
   readonly idempotencyKey: string | undefined
   /**
    * Submits a command for the caller. The reducer gets the input as it is: the operation's schema replaces that of the
-   * machine. If the client retries, the code runs again, and must submit the same commands in the same order. Each
-   * then gets its first outcome. Commands that bypass this, such as those of `node.submit`, have no such guarantee.
+   * machine. If the client retries, the code runs again, and its command gets the first outcome. So take the result of the
+   * operation from that of the command, and not from a read: the state may have changed since the first run.
+   *
+   * A call can submit only one command, and a second throws. Commands that bypass this, such as those of `node.submit`,
+   * can be applied twice.
    */
   readonly submit: ParsedCommands<M>
 }

@@ -56,7 +56,10 @@ interface Node<Service> {
  * await cluster.repair()
  * await cluster.close()
  */
-export class VirtualCluster<Service extends { close(): Promise<void> }, Time extends ClusterClock = VirtualClock> {
+export class VirtualCluster<
+  Service extends { close(): Promise<void> },
+  Time extends ClusterClock = VirtualClock,
+> {
   readonly clock: Time
   readonly network: MemoryNetwork
   readonly #nodes: readonly Node<Service>[]
@@ -68,7 +71,11 @@ export class VirtualCluster<Service extends { close(): Promise<void> }, Time ext
   static async start<Service extends { close(): Promise<void> }>(
     options: VirtualClusterOptions<Service>,
   ): Promise<VirtualCluster<Service>> {
-    const cluster = new VirtualCluster(options, new VirtualClock(), new MemoryNetwork({ nodes: options.nodes }))
+    const cluster = new VirtualCluster(
+      options,
+      new VirtualClock(),
+      new MemoryNetwork({ nodes: options.nodes }),
+    )
     await cluster.repair()
     return cluster
   }

@@ -15,7 +15,7 @@ import { lost, type RunAttempt } from './attempt.ts'
 /** Sends messages to an application. */
 export interface Application {
   /** Hands a run over. The application must not start before it has renewed the lease. */
-  run(run: HandlerRun): void
+  run(run: Omit<HandlerRun, 'node'>): void
   /** Asks the application to end a run, and to report the outcome. */
   stop(run: number): void
   /** Asks the application to connect again, if possible to another node. Until then, it gets no further runs. */

@@ -394,7 +394,7 @@ function connect({ applications }: Context): {
   const given: HandlerRun[] = []
   const stopped: number[] = []
   const disconnect = applications.connect(ann, ['mail'], {
-    run: (run) => given.push(run),
+    run: (run) => given.push({ ...run, node: 1 }),
     stop: (run) => stopped.push(run),
     reconnect: () => {},
   })

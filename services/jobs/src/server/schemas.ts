@@ -200,6 +200,7 @@ export const schedule = z
 export const handlerRun = z
   .object({
     run: z.number(),
+    node: z.number().describe('The node that has assigned this attempt'),
     job: z.string(),
     dueMs: time,
     attempt: z.number().describe('Number of this attempt, starting with 1'),

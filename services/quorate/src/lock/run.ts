@@ -2,7 +2,7 @@
 
 import type { ChildProcess } from 'node:child_process'
 import { constants } from 'node:os'
-import { type Lock, LockClient, type LockClientOptions, ServiceError } from '@quorate/client'
+import { type ClientOptions, type Lock, LockClient, ServiceError } from '@quorate/client'
 import { describeApplication } from '@quorate/client/base'
 import { type Lease, LeasedProcessError, spawnLeased } from '@quorate/lease/process'
 import type { Io } from '@quorate/server/command-line'
@@ -28,7 +28,7 @@ export interface RunOptions extends AcquireOptions {
 export async function runCommand(
   command: readonly string[],
   { passesToken, ...options }: RunOptions,
-  connection: LockClientOptions,
+  connection: ClientOptions,
   { problem, signal, isStdinTerminal, ...others }: Io,
 ): Promise<void> {
   // The command writes to the same terminal or log, so our messages start with the name of this process.

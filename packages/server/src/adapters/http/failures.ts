@@ -16,9 +16,7 @@ export function handleFailures(app: FastifyInstance, failures: Failures): void {
     const failure =
       statusCode < 500 || hasLeft
         ? describeFrameworkError(error, request.routeOptions.bodyLimit)
-        : failures.describe(error, {
-            hasKey: ['idempotency-key', 'quorate-client'].some((name) => name in request.headers),
-          })
+        : failures.describe(error)
     return reply.code(failure.status).headers(failure.headers).send(formatFailure(failure))
   })
   app.setNotFoundHandler(({ method, url }) => {

@@ -225,7 +225,7 @@ export class WebSocketCall implements Peer, PartSource {
   }
 
   #fail(error: unknown): void {
-    const failure = this.#connection.options.failures.describe(error, { hasKey: true })
+    const failure = this.#connection.options.failures.describe(error)
     let json: string
     try {
       json = JSON.stringify(formatFailure(failure))

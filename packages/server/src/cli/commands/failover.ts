@@ -109,7 +109,7 @@ export class Failover implements AsyncDisposable {
       if (response.node === this.#socket) this.#self = delegation.node
       this.#use(delegation)
       // A response from another node is proof enough.
-      if (response.node === this.#socket) await this.#probe(delegation)
+      if (response.url === this.#socket.url) await this.#probe(delegation)
       return delegation.ttlMs / renewalsPerTtl
     }
     // A token that was revoked must stay invalid, so it is replaced.
@@ -130,7 +130,6 @@ export class Failover implements AsyncDisposable {
       ...prepareAdminCall('queries', 'identity', undefined).request,
       responseTimeoutMs,
       signal,
-      stays: true,
     })
     if (failure !== null && !signal.aborted) this.#warnOnce(`${failure}. ${peerHint}`)
   }
@@ -167,7 +166,7 @@ export class Failover implements AsyncDisposable {
     // Only the socket can create a token.
     for (const node of [this.#socket, ...(this.#delegation === null ? [] : this.#others)]) {
       if (signal.aborted) break
-      const response = await node.attempt({ ...request, responseTimeoutMs, signal, stays: true })
+      const response = await node.attempt({ ...request, responseTimeoutMs, signal })
       if (response instanceof NoResponse) continue
       if (response.status < 300 || (node === this.#socket && ![503, 504].includes(response.status)))
         return response

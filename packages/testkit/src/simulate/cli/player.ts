@@ -20,7 +20,9 @@ export interface SeedResult {
   readonly rejection?: string
 }
 
-type Play = (seeds: Required<Pick<SimulateOptions<unknown, unknown>, 'seed' | 'seeds'>>) => SimulationResult | Promise<SimulationResult>
+type Play = (
+  seeds: Required<Pick<SimulateOptions<unknown, unknown>, 'seed' | 'seeds'>>,
+) => SimulationResult | Promise<SimulationResult>
 
 async function load(file: string): Promise<Play> {
   if (['.ts', '.mts'].includes(extname(file))) (await import('tsx/esm/api')).register()

@@ -26,7 +26,10 @@ export interface RunSimulationOptions {
  *
  * @throws {Error} a run has failed, and the message has its seed and its trace; or a command has never succeeded
  */
-export async function runSimulation(file: string | URL, options: RunSimulationOptions = {}): Promise<SimulationResult> {
+export async function runSimulation(
+  file: string | URL,
+  options: RunSimulationOptions = {},
+): Promise<SimulationResult> {
   const { total, failures } = await playSeeds(file, options)
   if (failures.length > 0) throw new Error(failures.join('\n'))
   return total
@@ -48,7 +51,8 @@ export async function playSeeds(
   await runJobs<SeedJob, SeedResult>(player, listJobs(), jobs, ({ played, failure, rejection }) => {
     if (rejection !== undefined) throw new UsageError(rejection)
     if (failure !== undefined) failures.push(failure)
-    for (const [kind, times] of Object.entries(played?.events ?? {})) events[kind] = (events[kind] ?? 0) + times
+    for (const [kind, times] of Object.entries(played?.events ?? {}))
+      events[kind] = (events[kind] ?? 0) + times
     total = {
       seeds: total.seeds + 1,
       steps: total.steps + (played?.steps ?? 0),

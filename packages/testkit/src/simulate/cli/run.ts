@@ -66,9 +66,11 @@ async function play({ file, seeds, from, jobs, verbose }: SimulateArguments): Pr
     runs = count
   }).finally(() => clearInterval(timer))
   // Only `simulate` counts the events of the overview.
-  const seen = verbose || !('write confirmed' in total.events) ? details(total.events) : overview(total.events)
+  const seen =
+    verbose || !('write confirmed' in total.events) ? details(total.events) : overview(total.events)
   const commands = Object.entries(total.commands).map(
-    ([name, { submitted, succeeded }]) => `${String(succeeded).padStart(12)}  of ${submitted} calls of ${name} have succeeded`,
+    ([name, { submitted, succeeded }]) =>
+      `${String(succeeded).padStart(12)}  of ${submitted} calls of ${name} have succeeded`,
   )
   const end = failures.length > 0 ? 'and a failure' : 'all well'
   console.log([...seen, ...commands, ...failures, `${progress()}, ${total.steps} steps, ${end}`].join('\n'))
@@ -105,6 +107,8 @@ function overview(events: Readonly<Record<string, number>>): string[] {
 
 /** Returns a line for each kind of event that occurred, including those of the protocol. */
 function details(events: Readonly<Record<string, number>>): string[] {
-  const occurred = Object.entries(events).filter(([, times]) => times > 0).sort()
+  const occurred = Object.entries(events)
+    .filter(([, times]) => times > 0)
+    .sort()
   return occurred.map(([kind, times]) => `${String(times).padStart(12)}  ${kind}`)
 }

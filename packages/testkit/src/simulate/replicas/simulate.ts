@@ -1,6 +1,6 @@
-import type { CommandCounts } from '../command-counts.ts'
 import { QuorateError } from '@quorate/core'
 import type { Machine } from '@quorate/core/simulation'
+import type { CommandCounts } from '../command-counts.ts'
 import { type Plan, shrink } from '../run.ts'
 import type { FaultPlan } from '../world/faults.ts'
 import { checkOptions } from './check-options.ts'

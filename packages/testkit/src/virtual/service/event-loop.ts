@@ -97,7 +97,8 @@ export class EventLoop implements ClusterClock {
       }
       const turn = (): void => {
         if (isOver) return
-        if (this.#outside.length > 0) return void Promise.all(this.#outside.splice(0)).then(() => nextTurn(turn))
+        if (this.#outside.length > 0)
+          return void Promise.all(this.#outside.splice(0)).then(() => nextTurn(turn))
         nextTurn(turn)
         this.#step()
       }
@@ -116,7 +117,8 @@ export class EventLoop implements ClusterClock {
     const { nextMs } = this.#timers
     const ready = nextMs <= this.#nowMs ? undefined : this.#ready.shift()
     if (ready === undefined) {
-      if (nextMs === Number.POSITIVE_INFINITY) throw new Error('The simulation waits for something that never happens')
+      if (nextMs === Number.POSITIVE_INFINITY)
+        throw new Error('The simulation waits for something that never happens')
       this.#nowMs = Math.max(this.#nowMs, nextMs)
       this.current = this.root
       this.#timers.take()?.()

@@ -13,14 +13,14 @@ export interface FaultContext {
   /** Waits for a random time of up to `ms`, or much longer in a harsh run. */
   last(ms: number): Promise<void>
   /** Lets the callers act many times concurrently. */
-  burst(): void
+  burst(): Promise<unknown>
   readonly upgrade: Service | undefined
 }
 
 interface Fault {
   /** Faults of a `node` and of the `ring` need a repair, and never overlap. */
   readonly target: 'node' | 'ring' | 'client' | 'all'
-  cause(context: FaultContext): Promise<void> | void
+  cause(context: FaultContext): unknown
 }
 
 /** Statuses with which proxies report their own trouble. Cloudflare uses 521. */
@@ -34,7 +34,9 @@ const onNode = (cause: (context: FaultContext) => unknown, ms: number): Fault =>
   },
 })
 
-const onConnections = (cause: (socket: ReturnType<ServiceCluster['listConnections']>[number], cluster: ServiceCluster) => void): Fault => ({
+const onConnections = (
+  cause: (socket: ReturnType<ServiceCluster['listConnections']>[number], cluster: ServiceCluster) => void,
+): Fault => ({
   target: 'client',
   cause({ cluster, client }) {
     for (const socket of cluster.listConnections(client)) if (!cluster.random.oneIn(4)) cause(socket, cluster)
@@ -42,7 +44,19 @@ const onConnections = (cause: (socket: ReturnType<ServiceCluster['listConnection
 })
 
 export type ServiceFault =
-  | 'crash' | 'restart' | 'pause' | 'power-loss' | 'partition' | 'stall' | 'burst' | 'upgrade' | 'reset' | 'silence' | 'delay' | 'proxy-errors' | 'client-pause'
+  | 'crash'
+  | 'restart'
+  | 'pause'
+  | 'power-loss'
+  | 'partition'
+  | 'stall'
+  | 'burst'
+  | 'upgrade'
+  | 'reset'
+  | 'silence'
+  | 'delay'
+  | 'proxy-errors'
+  | 'client-pause'
 
 export const faults: Readonly<Record<ServiceFault, Fault>> = {
   /** SIGKILL for a node. */
@@ -77,7 +91,8 @@ export const faults: Readonly<Record<ServiceFault, Fault>> = {
   reset: onConnections((socket) => socket.reset()),
   /** Loses the requests, the responses or both, for good. */
   silence: onConnections((socket, { random }) => {
-    for (const end of random.pick([[socket], [socket.peer], [socket, socket.peer]])) if (end) end.isMuted = true
+    for (const end of random.pick([[socket], [socket.peer], [socket, socket.peer]]))
+      if (end) end.isMuted = true
   }),
   /** The requests or the responses arrive up to 20 s late, long after the client has sent them elsewhere. */
   delay: onConnections((socket, { random, clock }) => {

@@ -25,7 +25,8 @@ let isInstalled = false
 
 /** @throws {Error} another simulation runs in this process */
 export function replaceGlobals(next: World): Disposable {
-  if (world !== null) throw new Error('A process can run only one simulation at a time. Await the previous one')
+  if (world !== null)
+    throw new Error('A process can run only one simulation at a time. Await the previous one')
   if (!isInstalled) install()
   isInstalled = true
   world = next
@@ -40,10 +41,15 @@ export function replaceGlobals(next: World): Disposable {
 type AnyFunction = (...given: any[]) => any
 
 /** @param fake receives the world, and then the arguments of the call */
-function replace(holders: readonly object[], name: string, fake: (world: World, ...given: never[]) => unknown): void {
+function replace(
+  holders: readonly object[],
+  name: string,
+  fake: (world: World, ...given: never[]) => unknown,
+): void {
   for (const holder of holders) {
     const value = new Proxy(Reflect.get(holder, name) as AnyFunction, {
-      apply: (real, self, given) => (world === null ? Reflect.apply(real, self, given) : fake(world, ...(given as never[]))),
+      apply: (real, self, given) =>
+        world === null ? Reflect.apply(real, self, given) : fake(world, ...(given as never[])),
     })
     Object.defineProperty(holder, name, { value, writable: true, configurable: true })
   }
@@ -53,7 +59,11 @@ function install(): void {
   replaceTimers()
   replaceClocks()
   replaceRandomness()
-  replace([net], 'createServer', ({ tcp }, ...given: Parameters<Tcp['createServer']>) => tcp.createServer(...given))
+  // Each node reports this each second, and the real call is slow.
+  replace([process.memoryUsage], 'rss', () => 2 ** 27)
+  replace([net], 'createServer', ({ tcp }, ...given: Parameters<Tcp['createServer']>) =>
+    tcp.createServer(...given),
+  )
   for (const name of ['connect', 'createConnection']) replace([net], name, connect)
   replace([http.Agent.prototype], 'createConnection', connect)
   syncBuiltinESMExports()
@@ -125,8 +135,11 @@ function replaceTimers(): void {
     const clearReal: AnyFunction = timers[name]
     replace(holders, name, (_, timer: unknown) => (timer instanceof Timer ? timer.close() : clearReal(timer)))
   }
-  replace([timerPromises], 'setTimeout', (now, ms: number, value: unknown, options?: { signal?: AbortSignal }) =>
-    wait((fire) => setTimer(now, fire, ms), value, options?.signal),
+  replace(
+    [timerPromises],
+    'setTimeout',
+    (now, ms: number, value: unknown, options?: { signal?: AbortSignal }) =>
+      wait((fire) => setTimer(now, fire, ms), value, options?.signal),
   )
   replace([timerPromises], 'setImmediate', (now, value: unknown, options?: { signal?: AbortSignal }) =>
     wait((fire) => setNextTurn(now, fire), value, options?.signal),

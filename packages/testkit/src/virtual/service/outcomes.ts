@@ -26,7 +26,13 @@ function isPlainCommand({ mounts }: Service, path: string): boolean {
   return mounts.some(({ part, versions }) => {
     const prefix = part === null ? '' : `${part}/`
     const found = versions.map(({ operations }) => operations.get(`commands/${path.slice(prefix.length)}`))
-    return path.startsWith(prefix) && found.some(Boolean) && found.every((each) => each === undefined || (each.kind === 'commands' && each.isShorthand && !each.idempotent))
+    return (
+      path.startsWith(prefix) &&
+      found.some(Boolean) &&
+      found.every(
+        (each) => each === undefined || (each.kind === 'commands' && each.isShorthand && !each.idempotent),
+      )
+    )
   })
 }
 
@@ -41,15 +47,23 @@ export class Outcomes {
   }
 
   get counts(): CommandCounts {
-    return Object.fromEntries([...this.#calls].map(([name, { submitted, succeeded }]) => [name, { submitted, succeeded }]))
+    return Object.fromEntries(
+      [...this.#calls].map(([name, { submitted, succeeded }]) => [name, { submitted, succeeded }]),
+    )
   }
 
   /** Returns a `submit` that counts its calls. */
   wrap<Submit extends object>(submit: Submit, prefix: string): Submit {
     return new Proxy(submit, {
       get: (_, name) => {
-        const call = Reflect.get(submit, name) as ((input: unknown, options?: OnceOptions) => Promise<unknown>) | undefined
-        return call && ((input: unknown, options?: OnceOptions) => this.#count(prefix + String(name), call(input, options), options))
+        const call = Reflect.get(submit, name) as
+          | ((input: unknown, options?: OnceOptions) => Promise<unknown>)
+          | undefined
+        return (
+          call &&
+          ((input: unknown, options?: OnceOptions) =>
+            this.#count(prefix + String(name), call(input, options), options))
+        )
       },
     })
   }
@@ -59,7 +73,15 @@ export class Outcomes {
     history.follow(({ entries }) => {
       for (const { index, records, state } of entries) {
         const done = records.filter(({ kind, outcome }) => kind === 'command' && outcome.status === 'done')
-        if (done.length > 0) this.#applied.set(index, done.map(({ part, name, input, caller }) => ({ name: part === null ? name : `${part}/${name}`, input, caller })))
+        if (done.length > 0)
+          this.#applied.set(
+            index,
+            done.map(({ part, name, input, caller }) => ({
+              name: part === null ? name : `${part}/${name}`,
+              input,
+              caller,
+            })),
+          )
         onState(state)
       }
     })
@@ -67,13 +89,19 @@ export class Outcomes {
 
   /**
    * Returns a violation if a command was applied more often than its calls allow, or less often than they were confirmed.
-   * An operation in the long form may submit any command, so it is left out.
+   * An operation in the long form may submit any command, so each of its calls allows one more.
    */
   findViolation(service: Service): string | undefined {
     const { applied } = this
+    const others = [...this.#calls].filter(([name]) => !isPlainCommand(service, name))
+    const slack = others.reduce((sum, [, { submitted, unapplied }]) => sum + submitted - unapplied, 0)
     for (const [name, { submitted, succeeded, unapplied, hasOwnKeys }] of this.#calls) {
       const times = applied.filter((each) => each.name === name && each.caller !== undefined).length
-      if (!hasOwnKeys && isPlainCommand(service, name) && (times < succeeded || times > submitted - unapplied))
+      if (
+        !hasOwnKeys &&
+        isPlainCommand(service, name) &&
+        (times < succeeded || times > submitted - unapplied + slack)
+      )
         return `The group has applied '${name}' ${times} times. But of its ${submitted} calls, ${succeeded} have succeeded, and ${unapplied} have failed as 'unapplied'`
     }
     return undefined

@@ -34,10 +34,12 @@ export class ReverseProxy {
     let node: VirtualSocket | null = null
     const leaveNode = (): void => void node?.removeAllListeners('close').destroy()
     this.#clients.add(client)
-    client.on('error', () => {}).on('close', () => {
-      this.#clients.delete(client)
-      leaveNode()
-    })
+    client
+      .on('error', () => {})
+      .on('close', () => {
+        this.#clients.delete(client)
+        leaveNode()
+      })
     client.on('data', (bytes: Buffer) => {
       if (!requestLine.test(bytes.toString('latin1', 0, 4096))) return void node?.write(bytes)
       leaveNode()
@@ -50,7 +52,7 @@ export class ReverseProxy {
     const ports = this.healthy.length > 0 ? this.healthy : this.#ports
     const node = this.#tcp.connect(ports[this.#turn++ % ports.length] as number)
     node.on('error', () => {}).on('close', () => (node.bytesRead === 0 ? respond(client, 502) : client.end()))
-    node.pipe(client, { end: false })
+    node.on('data', (bytes) => client.write(bytes))
     node.write(request)
     return node
   }

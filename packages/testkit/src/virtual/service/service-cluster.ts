@@ -93,7 +93,11 @@ export class ServiceCluster<M extends Machine = Machine> extends VirtualCluster<
   ): Promise<Result> {
     const { seed = 1 } = options
     const loop = new EventLoop()
-    const world = { loop, tcp: new Tcp(loop, new Random(mixSeeds(seed, 1))), random: new Random(mixSeeds(seed, 2)) }
+    const world = {
+      loop,
+      tcp: new Tcp(loop, new Random(mixSeeds(seed, 1))),
+      random: new Random(mixSeeds(seed, 2)),
+    }
     using _ = replaceGlobals(world)
     return await loop.run(async () => {
       const cluster = new ServiceCluster(service, options, world, new Ring(loop))
@@ -102,7 +106,12 @@ export class ServiceCluster<M extends Machine = Machine> extends VirtualCluster<
     })
   }
 
-  private constructor(service: Service<M>, options: ServiceClusterOptions<M>, { loop, tcp }: World, ring: Ring) {
+  private constructor(
+    service: Service<M>,
+    options: ServiceClusterOptions<M>,
+    { loop, tcp }: World,
+    ring: Ring,
+  ) {
     const { seed = 1, failureDetectionMs = 2_500 } = options
     const start = (ports: VirtualPorts, process: VirtualProcess): Promise<OpenNode<M>> =>
       loop.call(process, () => this.#open(ports, process))
@@ -125,7 +134,10 @@ export class ServiceCluster<M extends Machine = Machine> extends VirtualCluster<
   /** Returns the `urls` for a client. @param first the node that it asks first, unless it uses the balancer */
   urls(way: Way = 'direct', first: number = 1): string[] {
     if (way === 'balancer') return [this.balancer.url]
-    const all = way === 'proxies' ? this.proxies.map(({ url }) => url) : nodes.map((each) => `http://127.0.0.1:${portOf(each)}`)
+    const all =
+      way === 'proxies'
+        ? this.proxies.map(({ url }) => url)
+        : nodes.map((each) => `http://127.0.0.1:${portOf(each)}`)
     return [...all.slice(first - 1), ...all.slice(0, first - 1)]
   }
 
@@ -183,7 +195,8 @@ export class ServiceCluster<M extends Machine = Machine> extends VirtualCluster<
     this.#tcp.deadPorts.clear()
     for (const proxy of [this.balancer, ...this.proxies]) proxy.failure = null
     await super.repair()
-    const isReady = ({ replica: { status } }: OpenNode<M>): boolean => status.primary && status.catchingUp === null
+    const isReady = ({ replica: { status } }: OpenNode<M>): boolean =>
+      status.primary && status.catchingUp === null
     await this.until('all nodes are up to date', () => [...this.services.values()].every(isReady))
   }
 

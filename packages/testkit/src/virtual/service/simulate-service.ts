@@ -1,7 +1,14 @@
 // Plays one seed: callers use a service through its real client, while faults hit the nodes and the ways to them.
 
 import { inspect } from 'node:util'
-import { type ClientOptions, type Connection, connect, ServiceError, ServiceRejection, type TypedService } from '@quorate/client'
+import {
+  type ClientOptions,
+  type Connection,
+  connect,
+  ServiceError,
+  ServiceRejection,
+  type TypedService,
+} from '@quorate/client'
 import type { Machine, StateOf } from '@quorate/core'
 import type { Identity, Service } from '@quorate/server'
 import type { SimulationResult } from '../../simulate/replicas/simulate.ts'
@@ -99,7 +106,9 @@ export async function simulateService<S extends AnyService>(
   options: SimulateServiceOptions<S>,
 ): Promise<SimulationResult> {
   if (!isWorker())
-    throw new Error('simulateService needs its own process. Call it in the default export of a file, and pass that file to runSimulation')
+    throw new Error(
+      'simulateService needs its own process. Call it in the default export of a file, and pass that file to runSimulation',
+    )
   const { seed, previous, node } = options
   const failureDetectionMs = new Random(seed).pick(failureDetectionsMs)
   const first = previous !== undefined && seed % 2 === 1 ? previous : service
@@ -111,10 +120,14 @@ export async function simulateService<S extends AnyService>(
     })
   let trace: readonly string[] = []
   try {
-    return await ServiceCluster.run<Machine, SimulationResult>(first, { seed, failureDetectionMs, onStart, ...(node && { node }) }, (cluster) => {
-      trace = cluster.trace
-      return new Run(cluster, service, options, outcomes, first !== service).play()
-    })
+    return await ServiceCluster.run<Machine, SimulationResult>(
+      first,
+      { seed, failureDetectionMs, onStart, ...(node && { node }) },
+      (cluster) => {
+        trace = cluster.trace
+        return new Run(cluster, service, options, outcomes, first !== service).play()
+      },
+    )
   } catch (cause) {
     const message = `${inspect(cause)}\n\nThe end of the trace:\n${trace.slice(-traceLines).join('\n')}`
     throw Object.assign(new Error(message, { cause }), { name: 'SimulationFailure' })
@@ -142,7 +155,13 @@ class Run<S extends AnyService> implements SimulatedRun {
   #needsUpgrade: boolean
   #untilMs = Number.POSITIVE_INFINITY
 
-  constructor(cluster: ServiceCluster, service: S, options: SimulateServiceOptions<S>, outcomes: Outcomes, needsUpgrade: boolean) {
+  constructor(
+    cluster: ServiceCluster,
+    service: S,
+    options: SimulateServiceOptions<S>,
+    outcomes: Outcomes,
+    needsUpgrade: boolean,
+  ) {
     this.cluster = cluster
     this.isHarsh = cluster.random.oneIn(4)
     this.#service = service
@@ -161,15 +180,25 @@ class Run<S extends AnyService> implements SimulatedRun {
 
   async play(): Promise<SimulationResult> {
     const { cluster, isHarsh } = this
-    const { callers, durationMs = 60_000, faults: names = Object.keys(faults) as ServiceFault[], neverSucceeds = [] } = this.#options
-    cluster.note(`a ${isHarsh ? 'harsh' : 'gentle'} run; a dead host stalls the ring for ${cluster.failureDetectionMs} ms`)
-    for (const [name, caller] of Object.entries(callers)) this.#actors.push(await this.#prepare(name, caller, durationMs))
+    const {
+      callers,
+      durationMs = 60_000,
+      faults: names = Object.keys(faults) as ServiceFault[],
+      neverSucceeds = [],
+    } = this.#options
+    cluster.note(
+      `a ${isHarsh ? 'harsh' : 'gentle'} run; a dead host stalls the ring for ${cluster.failureDetectionMs} ms`,
+    )
+    for (const [name, caller] of Object.entries(callers))
+      this.#actors.push(await this.#prepare(name, caller, durationMs))
     this.#untilMs = cluster.clock.monotonicMs() + durationMs
     for (const actor of this.#actors) actor.process.deliver(() => void this.#keepActing(actor))
 
     const isOnNodes = (name: ServiceFault): boolean => ['node', 'ring'].includes(faults[name].target)
     const others = names.filter((name) => !isOnNodes(name))
-    await Promise.all((isHarsh ? [names.filter(isOnNodes), others, others] : [names]).map((each) => this.#disturb(each)))
+    await Promise.all(
+      (isHarsh ? [names.filter(isOnNodes), others, others] : [names]).map((each) => this.#disturb(each)),
+    )
     if (this.#needsUpgrade) await this.#cause('upgrade')
     cluster.note('the faults are over')
     await cluster.repair()
@@ -177,13 +206,21 @@ class Run<S extends AnyService> implements SimulatedRun {
 
     await this.#options.check?.(cluster.service(1).replica.state as never, this)
     this.#end.abort()
-    await cluster.until('all actions finish', () => this.#open.length === 0).catch((error: Error) => {
-      throw new Error(`${error.message}. Still acting: ${[...new Set(this.#open)].join(', ')}`)
-    })
+    await cluster
+      .until('all actions finish', () => this.#open.length === 0)
+      .catch((error: Error) => {
+        throw new Error(`${error.message}. Still acting: ${[...new Set(this.#open)].join(', ')}`)
+      })
     await cluster.clock.advance(1_000)
     const violation = this.#outcomes.findViolation(this.#service)
     if (violation !== undefined) throw new Error(violation)
-    return { seeds: 1, steps: cluster.clock.steps, events: this.#events, commands: this.#outcomes.counts, neverSucceeds }
+    return {
+      seeds: 1,
+      steps: cluster.clock.steps,
+      events: this.#events,
+      commands: this.#outcomes.counts,
+      neverSucceeds,
+    }
   }
 
   get #isOver(): boolean {
@@ -195,7 +232,12 @@ class Run<S extends AnyService> implements SimulatedRun {
     const { random } = cluster
     const [way, webSocket] = [random.pick(ways), !random.oneIn(3)]
     const token = caller.token ?? (await this.#createTokens(name, caller, durationMs))
-    const options = { urls: cluster.urls(way, random.pick(cluster.nodes)), token, webSocket }
+    const options = {
+      urls: cluster.urls(way, random.pick(cluster.nodes)),
+      token,
+      webSocket,
+      warn: (message: string) => cluster.note(`${name}: ${message}`),
+    }
     cluster.note(`${name} uses ${webSocket ? 'a WebSocket' : 'HTTP'} (${way}): ${options.urls[0]}`)
     const [{ namespace } = {}] = 'parts' in this.#service ? [] : this.#service.mounts
     const real = connect<S>(options.urls, { ...options, ...(namespace !== undefined && { namespace }) })
@@ -204,12 +246,23 @@ class Run<S extends AnyService> implements SimulatedRun {
       submit: this.#outcomes.wrap(client.submit, prefix),
     })
     const client: Connection<S> = { ...count(real, ''), part: (part) => count(real.part(part), `${part}/`) }
-    const acting = { name, client, options, random: new Random(random.bits32()), signal: this.#end.signal, run: this }
+    const acting = {
+      name,
+      client,
+      options,
+      random: new Random(random.bits32()),
+      signal: this.#end.signal,
+      run: this,
+    }
     return { process: cluster.clock.spawn(), caller, acting }
   }
 
   /** Returns a function that returns the first token until it expires, and then the second. */
-  async #createTokens(name: string, { role = 'client', prefixes = null }: SimulatedCaller<S>, durationMs: number): Promise<() => string> {
+  async #createTokens(
+    name: string,
+    { role = 'client', prefixes = null }: SimulatedCaller<S>,
+    durationMs: number,
+  ): Promise<() => string> {
     const { cluster } = this
     const expiresAtMs = Date.now() + 1_000 + cluster.random.below(durationMs)
     await cluster.callNode(1, async ({ service: { identities } }) => {
@@ -238,7 +291,10 @@ class Run<S extends AnyService> implements SimulatedRun {
       this.count(`error ${error.code}`)
       if (error instanceof ServiceRejection) return
       this.cluster.note(`${name} fails with ${error.code} (${error.outcome}): ${error.message}`)
-      if (!this.isHarsh) throw new Error(`A call of ${name} has failed, although a majority was reachable: ${error.code}`, { cause: error })
+      if (!this.isHarsh)
+        throw new Error(`A call of ${name} has failed, although a majority was reachable: ${error.code}`, {
+          cause: error,
+        })
     } finally {
       this.#open.splice(this.#open.indexOf(name), 1)
     }
@@ -264,7 +320,9 @@ class Run<S extends AnyService> implements SimulatedRun {
     this.count(`fault ${name}`)
     const caused: CausedFault = { name, nodeid: target === 'node' ? nodeid : null, untilMs: null }
     this.faults.push(caused)
-    cluster.note(`fault: ${name}${{ node: ` of node ${nodeid}`, client: ` of ${actor.acting.name}`, ring: '', all: '' }[target]}`)
+    cluster.note(
+      `fault: ${name}${{ node: ` of node ${nodeid}`, client: ` of ${actor.acting.name}`, ring: '', all: '' }[target]}`,
+    )
     // A harsh fault may take the majority away.
     const other = random.pick(cluster.nodes)
     if (this.isHarsh && target === 'node' && other !== nodeid && random.oneIn(3)) {
@@ -277,10 +335,14 @@ class Run<S extends AnyService> implements SimulatedRun {
       client: actor.process,
       upgrade: this.#service,
       last: (ms) => clock.advance(random.below(this.isHarsh && random.oneIn(3) ? 40_000 : ms)),
-      burst: () => {
-        for (const each of this.#actors)
-          for (let count = 0; count < (each.caller.burst ?? 0); count++) each.process.deliver(() => void this.#act(each))
-      },
+      burst: () =>
+        Promise.all(
+          this.#actors.flatMap((each) =>
+            Array.from({ length: each.caller.burst ?? 0 }, () =>
+              clock.call(each.process, () => this.#act(each)),
+            ),
+          ),
+        ),
     })
     if (target === 'node' || target === 'ring') await cluster.repair()
     caused.untilMs = clock.monotonicMs()

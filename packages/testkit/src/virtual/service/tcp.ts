@@ -195,7 +195,10 @@ export class Tcp {
   }
 
   /** Like `net.createServer`, in the current process. */
-  createServer(options: Accept | { readonly allowHalfOpen?: boolean }, accept?: Accept): { listen(port: number): unknown } {
+  createServer(
+    options: Accept | { readonly allowHalfOpen?: boolean },
+    accept?: Accept,
+  ): { listen(port: number): unknown } {
     const [given, listener] = typeof options === 'function' ? [{}, options] : [options, accept]
     const server = new VirtualServer(this.#servers, this.loop.current, given.allowHalfOpen ?? false)
     return listener === undefined ? server : server.on('connection', listener)

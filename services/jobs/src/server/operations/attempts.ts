@@ -15,6 +15,7 @@ const assignment = z.discriminatedUnion('type', [
 const attemptFields = {
   run: runId,
   token: z.int().min(0).describe('Fencing token of the attempt'),
+  node: z.int().describe('The node that has assigned the attempt. Any other responds with `not-here`'),
   output: z.string().default('').describe('Next part of the output'),
   omitted: z
     .int()
@@ -42,9 +43,13 @@ export const attemptCommands = {
         isStopped: z.boolean().describe('Whether the application must stop the handler now'),
       })
       .meta({ title: 'RunLease', description: 'The lease of an application on a run' }),
-    run: async ({ run, token, output, omitted }, { context, identity }) =>
-      (await context.applications.renew({ run, token, client: identity.name }, output, omitted)) ??
-      rejectEnded(run),
+    async run({ run, token, node: assigner, output, omitted }, { context, identity, node }) {
+      checkNode(assigner, node.nodeid)
+      return (
+        (await context.applications.renew({ run, token, client: identity.name }, output, omitted)) ??
+        rejectEnded(run)
+      )
+    },
   }),
 
   endAttempt: define.command({
@@ -56,7 +61,8 @@ export const attemptCommands = {
       message: z.string().max(1_000).optional().describe('Why it has failed'),
     }),
     result: z.void(),
-    run({ run, token, ...outcome }, { context, identity }) {
+    run({ run, token, node: assigner, ...outcome }, { context, identity, node }) {
+      checkNode(assigner, node.nodeid)
       if (!context.applications.end({ run, token, client: identity.name }, outcome)) rejectEnded(run)
     },
   }),
@@ -86,7 +92,7 @@ export const attemptWatches = {
       }
       call.defer(
         applications.connect(call.identity, handlers, {
-          run: (run) => send({ type: 'run', run }),
+          run: (run) => send({ type: 'run', run: { ...run, node: call.node.nodeid } }),
           stop: (run) => send({ type: 'stop', run }),
           reconnect() {
             isSentAway = true
@@ -100,6 +106,15 @@ export const attemptWatches = {
 }
 
 const noHandlers = 'This node runs no jobs with handlers, because of its --job-kinds. Ask another node'
+
+function checkNode(assigner: number, own: number): void {
+  if (assigner !== own)
+    throw new RequestError(
+      421,
+      'not-here',
+      `Only node ${assigner} knows this attempt, and this is node ${own}. Try a new connection`,
+    )
+}
 
 function rejectEnded(run: number): never {
   throw new RequestError(410, 'run-ended', `Run ${run} has ended or was given up: stop its handler`)

@@ -1,0 +1,32 @@
+// What a client sends to a node, and what comes back.
+
+import type { CallOptions } from './messages.ts'
+
+export interface Request {
+  readonly method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'
+  /** Path with its query. Encode the names in it with `encodeURIComponent`. */
+  readonly path: string
+  /** The names must be in lower case. */
+  readonly headers?: Readonly<Record<string, string>> | undefined
+  /** Bytes and strings are sent as they are, and other objects as JSON. `headers` may have another `content-type`. */
+  readonly body?: object | string | undefined
+  /** Marks the call of an operation, which has its JSON as a string, and neither a query nor headers. */
+  readonly call?: CallOptions | undefined
+}
+
+export interface NodeResponse {
+  /** The URL that has responded. It may be that of a balancer. */
+  readonly url: string
+  readonly status: number
+  /** The parsed JSON, or `null` if there is none. For plain text, the text. */
+  readonly body: unknown
+  /** True if the response is known to be a node's own, whatever its body is. */
+  readonly isOwn?: boolean
+  /** The bytes of an event stream or a backup. They end early, or throw, if the connection fails or falls silent. */
+  readonly stream?: AsyncIterable<Uint8Array>
+  /** What became of a command that has failed, with all its attempts. `Nodes.ask` sets it. */
+  readonly outcome?: Outcome
+}
+
+/** `unapplied`: the command was not applied, and never will be. `unknown`: it may have been, or may be later. */
+export type Outcome = 'unapplied' | 'unknown'

@@ -1,0 +1,89 @@
+// The state that a call keeps once an attempt has failed. Most calls never need it.
+
+import type { Attempt } from './attempt.ts'
+import { errorOf, failureOf, hasResult, isFromNode, isUnavailable, ServiceError } from './errors.ts'
+import type { Node } from './node.ts'
+import type { NodeResponse, Outcome } from './request.ts'
+import { NoResponse } from './transport.ts'
+
+/** Time that a group gets after a stall to find its majority again, in milliseconds. */
+const handshakeMs = 5_000
+
+/** A call keeps waiting for this many attempts whose nodes have fallen silent. */
+const silentMax = 4
+
+/** An attempt that has ended. */
+export interface Ended {
+  readonly node: Node
+  readonly attempt: Attempt
+  readonly result: NodeResponse | NoResponse
+}
+
+export class Retries {
+  /** Number of attempts that have failed. */
+  count = 0
+  /** The node for the next attempt, once one has sent the call elsewhere. Other calls stay with the current node. */
+  next: Node | null = null
+  /** True if the last attempt was already one with new credentials. */
+  hasRenewed = false
+  /** Settles with the first success of an attempt whose node had fallen silent. */
+  readonly late: Promise<Ended>
+  /** The last response of each URL that has not come from a node. */
+  readonly foreign: Map<Node, NodeResponse> = new Map()
+  #resolveLate!: (ended: Ended) => void
+  readonly #silent: Attempt[] = []
+  /** The nodes that seem to be stalled, with the time of the last sign of it. */
+  readonly #stalled = new Map<Node, number>()
+  #rejection: ServiceError | undefined
+
+  constructor() {
+    this.late = new Promise((resolve) => {
+      this.#resolveLate = resolve
+    })
+  }
+
+  /** True if a node has waited for its group in vain. A node without a majority rejects requests immediately instead. */
+  get isStalled(): boolean {
+    return this.#stalled.size > 0
+  }
+
+  add({ node, result }: Ended, isFirstRound: boolean): void {
+    const nowMs = performance.now()
+    const code = result instanceof NoResponse ? undefined : failureOf(result)?.code
+    this.count += 1
+    this.foreign.delete(node)
+    if (!(result instanceof NoResponse)) {
+      if (isFromNode(result) || isUnavailable(result.status)) this.#rejection ??= errorOf(result)
+      else this.foreign.set(node, result)
+    }
+    // A first attempt may end before the node can say why it waits. A node that stays silent hangs.
+    const isWaiting =
+      result instanceof NoResponse
+        ? result.mayHaveApplied && isFirstRound
+        : result.status === 504 || code === 'deadline-exceeded'
+    if (isWaiting) this.#stalled.set(node, nowMs)
+    // A stall ends with a new view. Until the members have ended their handshake, no node has a majority.
+    else if (code !== 'no-quorum' || nowMs >= (this.#stalled.get(node) ?? 0) + handshakeMs)
+      this.#stalled.delete(node)
+  }
+
+  /** Lets a silent attempt continue. Only call this if the response to any attempt will do. */
+  awaitLate({ node, attempt }: Ended): void {
+    if (this.#silent.push(attempt) > silentMax) this.#silent.shift()?.abort('the call has moved on')
+    void attempt.outcome.then((result) => {
+      if (!(result instanceof NoResponse) && hasResult(result)) this.#resolveLate({ node, attempt, result })
+    })
+  }
+
+  toError(message: string, outcome: Outcome): ServiceError {
+    return new ServiceError('unavailable', message, {
+      outcome,
+      ...(this.#rejection && { cause: this.#rejection }),
+    })
+  }
+
+  /** Aborts the silent attempts. */
+  close(): void {
+    for (const attempt of this.#silent.splice(0)) attempt.abort('the call has ended')
+  }
+}
