@@ -16,7 +16,7 @@ interface Execution {
   end: 'completed' | 'aborted' | null
 }
 
-export function useJobs(): Workload {
+export function createJobWorkload(): Workload {
   const executions: Execution[] = []
   const confirmed: number[] = []
   /** An error of a handler would only fail its run. */

@@ -4,10 +4,10 @@ import { strict as assert } from 'node:assert'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { connect, ServiceError } from '@quorate/client'
 import type { Acting, SimulatedRun } from '@quorate/testkit'
+import { Claims } from './claims.ts'
 import { isExplained, type Simulated, type Workload } from './service.ts'
-import { Claims } from './truth.ts'
 
-export function useLedger(): Workload & { task(key: string, signal: AbortSignal): Promise<void> } {
+export function createLedgerWorkload(): Workload & { task(key: string, signal: AbortSignal): Promise<void> } {
   const claims = new Claims()
   const copy = new Map<string, string>()
   let [confirmed, watchedCount] = [0, 0]

@@ -39,14 +39,18 @@ const first = defineMachine({
       state.tickets -= 1
       state.entries.set(`${++state.count}`, given)
     },
-    give: (state) => void (state.tickets += 1),
+    give(state) {
+      state.tickets += 1
+    },
     refuse(_state, _, ctx) {
       throw ctx.rejection('refused', 'This command never succeeds')
     },
     // The simulation counts this as CPU time.
     compute: (_state, ms) => void Atomics.wait(never, 0, 0, ms),
     startTask: (_state, key, ctx) => void ctx.start(key, 'task', key),
-    open: (state) => void (state.isBreached = true),
+    open(state) {
+      state.isBreached = true
+    },
   },
 })
 
@@ -55,7 +59,7 @@ const second = defineMachine({
   version: 2,
   previous: first,
   migrate: (old) => old,
-  reducers: { ...first.definition.reducers, open: () => undefined },
+  reducers: { ...first.definition.reducers, open() {} },
 })
 
 const define = operationsOf<typeof first>()

@@ -4,8 +4,8 @@ import { strict as assert } from 'node:assert'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Lock, LockClient, ServiceError, type Session } from '@quorate/client'
 import type { Acting, SimulatedCaller } from '@quorate/testkit'
+import { Claims } from './claims.ts'
 import type { Simulated, Workload } from './service.ts'
-import { Claims } from './truth.ts'
 
 /** Returns a caller that keeps one session for as long as it lives. */
 function withSession(
@@ -25,7 +25,7 @@ function withSession(
   }
 }
 
-export function useLocks(): Workload {
+export function createLockWorkload(): Workload {
   const claims = new Claims()
   /** The holders of `db` that have not released it. */
   const holders = new Set<Lock>()

@@ -3,16 +3,16 @@
 //   npm run simulate:services -- --seeds 1000
 
 import { simulateService } from '@quorate/testkit'
-import { useJobs } from './job-callers.ts'
-import { useLedger } from './ledger-callers.ts'
-import { useLocks } from './lock-callers.ts'
+import { createJobWorkload } from './job-callers.ts'
+import { createLedgerWorkload } from './ledger-callers.ts'
+import { createLockWorkload } from './lock-callers.ts'
 import { createBuilds } from './service.ts'
-import { useStore } from './store-callers.ts'
+import { createStoreWorkload } from './store-callers.ts'
 
 export default function play({ seed }: { readonly seed: number }) {
-  const ledger = useLedger()
+  const ledger = createLedgerWorkload()
   // Most runs have one workload, which keeps them short. The faults then hit each of its callers more often.
-  const all = [ledger, useStore(), useLocks(), useJobs()]
+  const all = [ledger, createStoreWorkload(), createLockWorkload(), createJobWorkload()]
   const workloads =
     seed % 9 === 0 ? all : all.filter((_, place) => place === Math.floor(seed / 2) % all.length)
   const { service, previous } = createBuilds(ledger.task)

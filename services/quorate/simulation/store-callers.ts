@@ -2,10 +2,10 @@
 
 import { strict as assert } from 'node:assert'
 import { StoreClient } from '@quorate/client'
+import { Claims } from './claims.ts'
 import type { Workload } from './service.ts'
-import { Claims } from './truth.ts'
 
-export function useStore(): Workload {
+export function createStoreWorkload(): Workload {
   const claims = new Claims()
   /** The revision of each key, as the watch has reported it. */
   const copy = new Map<string, number>()

@@ -157,7 +157,7 @@ export class Node {
     const isBroken = probed instanceof NoResponse || isUnavailable(probed.status) || !isFromNode(probed)
     if (isBroken) channel.retire()
     // Later calls may have started another handshake meanwhile.
-    else if (!this.#webSocket?.hasOpened) this.#useHttp(channel.closedBy)
+    else if (!this.#webSocket?.hasOpened) this.#preferHttp(channel.closedBy)
     for (const attempt of channel.takeUnsent())
       if (probed instanceof NoResponse)
         attempt.settle(new NoResponse(probed.message, false, probed.isRefused, probed.isAccepted))
@@ -165,7 +165,7 @@ export class Node {
   }
 
   /** @param reason `null` if the handshake is only slow. That is worth a warning if it happens twice in a row */
-  #useHttp(reason: string | null): void {
+  #preferHttp(reason: string | null): void {
     if (reason !== null || this.#upgradeAtMs !== null) {
       const advice = 'Let your proxy pass the upgrade on, or set webSocket: false'
       this.#warn?.(

@@ -1,0 +1,270 @@
+// The promises of the clients, each with the faults that once broke it. scenarios.test.ts plays them, and
+// seeded-faults.long.test.ts plays them with faulty code.
+
+import { strict as assert } from 'node:assert'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { connect, JobClient, LockClient, StoreClient } from '@quorate/client'
+import { playScene, type Scene, type SceneOptions } from './scene.ts'
+import type { Simulated } from './service.ts'
+
+/** Plays the script with each of the options. */
+const scenario =
+  (variants: readonly SceneOptions[], script: (scene: Scene) => Promise<void>) => async (): Promise<void> => {
+    for (const options of variants) await playScene(options, script)
+  }
+
+const once: readonly SceneOptions[] = [{}]
+const bothChannels: readonly SceneOptions[] = [{ webSocket: true }, { webSocket: false }]
+const behind = (way: 'balancer' | 'proxies'): SceneOptions[] => bothChannels.map((each) => ({ ...each, way }))
+
+/** Starts a command whose response is lost, and waits until the group has applied it. Returns its later outcome. */
+async function loseResponse(scene: Scene, command: () => unknown): Promise<{ outcome: Promise<string> }> {
+  const { replica } = scene.cluster.service(2)
+  const before = replica.status.appliedCommands
+  scene.loseResponses()
+  const outcome = scene.attempt(command)
+  await scene.cluster.until('the command is applied', () => replica.status.appliedCommands > before, 1_000)
+  return { outcome }
+}
+
+/** Returns the ledger, after a first command has opened its connection. */
+async function openLedger(scene: Scene) {
+  const ledger = scene.client.part('ledger')
+  await scene.act(() => ledger.submit.give())
+  return ledger.submit
+}
+
+/** Starts one run whose handler works for a minute. Returns how each of its starts has ended so far. */
+async function startRun(scene: Scene): Promise<string[]> {
+  const ends: string[] = []
+  const task = async ({ signal }: { signal: AbortSignal }): Promise<void> => {
+    const place = ends.push('running') - 1
+    ends[place] = await sleep(60_000, 'completed', { signal }).catch(() => 'aborted')
+  }
+  void scene.act(() => new JobClient(scene.options).work({ task }, new AbortController().signal))
+  const jobs = new JobClient(await scene.addIdentity('scheduler', 'operator'))
+  await jobs.put('task', { handler: 'task' })
+  await jobs.run('task')
+  await scene.cluster.until('the handler starts', () => ends.length > 0, 10_000)
+  return ends
+}
+
+/** Holds a lock, and follows a count. */
+async function holdAndWatch(scene: Scene) {
+  const seen = { count: -1 }
+  const lock = await scene.act(async () => (await new LockClient(scene.options).openSession()).acquire('db'))
+  void scene.act(async () => {
+    for await (const count of scene.client.part('ledger').watch.count()) seen.count = count
+  })
+  await scene.cluster.until('the watch starts', () => seen.count === 0)
+  return { lock, seen }
+}
+
+export const scenarios: Readonly<Record<string, () => Promise<void>>> = {
+  'a command whose response is lost is applied once': scenario(bothChannels, async (scene) => {
+    const submit = await openLedger(scene)
+    const { outcome } = await loseResponse(scene, () => submit.add('a'))
+    assert.deepEqual([await outcome, scene.state.ledger.count], ['ok', 1])
+  }),
+
+  'rejections stay unapplied if the group vouches for them, or no copy can have arrived': scenario(
+    bothChannels,
+    async (scene) => {
+      const submit = await openLedger(scene)
+      assert.equal(await scene.attempt(() => submit.add(7 as never)), 'bad-request (unapplied)')
+      const { outcome } = await loseResponse(scene, () => submit.refuse())
+      assert.equal(await outcome, 'refused (unapplied)')
+    },
+  ),
+
+  'a value of a lock is in doubt if an operator releases the lock before the retry': scenario(
+    bothChannels,
+    async (scene) => {
+      const lock = await scene.act(async () =>
+        (await new LockClient(scene.options).openSession()).acquire('db'),
+      )
+      const operator = new LockClient(await scene.addIdentity('root', 'operator'))
+      // The lock's stream occupies a connection of HTTP, so this opens the next.
+      await scene.act(() => lock.proclaim('here'))
+      const { outcome } = await loseResponse(scene, () => lock.setValue('size', '10'))
+      await operator.forceRelease('db')
+      assert.equal(await outcome, 'not-holder (unknown)')
+      assert.deepEqual((await operator.get('db')).values, { size: '10' })
+    },
+  ),
+
+  "an operation's own rejection does not vouch for an earlier copy": scenario(once, async (scene) => {
+    const submit = await openLedger(scene)
+    await scene.cluster.isolate(2)
+    const { replica } = scene.cluster.service(1)
+    scene.loseResponses()
+    const outcome = scene.attempt(() => submit.addPolitely('a'))
+    await scene.cluster.until(
+      'the command is applied',
+      () => scene.state.ledger.count === 1 && replica.status.primary,
+    )
+    assert.equal(await outcome, 'sorry (unknown)')
+  }),
+
+  "with the caller's own key, only the group can tell that no earlier call was applied": scenario(
+    once,
+    async (scene) => {
+      const submit = await openLedger(scene)
+      const own = { idempotencyKey: 'own' }
+      const stranger = connect<Simulated>(scene.options.urls, { token: 'wrong' }).part('ledger').submit
+      assert.equal(await scene.attempt(() => stranger.refuse(undefined, own)), 'unauthorized (unknown)')
+      assert.equal(await scene.attempt(() => submit.refuse(undefined, own)), 'refused (unapplied)')
+      assert.equal(await scene.attempt(() => submit.add('a', own)), 'key-reused (unknown)')
+    },
+  ),
+
+  'a client whose clock has stood still reads the cluster time again': scenario(once, async (scene) => {
+    const submit = await openLedger(scene)
+    await scene.cluster.clock.advance(100_000)
+    scene.process.leap(-100_000)
+    assert.deepEqual([await scene.attempt(() => submit.add('a')), scene.state.ledger.count], ['ok', 1])
+  }),
+
+  'a command that may have been applied never gets a new number': scenario(once, async (scene) => {
+    const submit = await openLedger(scene)
+    const { outcome } = await loseResponse(scene, () => submit.add('a'))
+    // The host is suspended for longer than the group remembers the command.
+    scene.process.pause()
+    await scene.cluster.clock.advance(100_000)
+    scene.process.leap(-100_000)
+    scene.resetConnections()
+    scene.process.continue(scene.cluster.random)
+    assert.deepEqual([await outcome, scene.state.ledger.count], ['command-expired (unknown)', 1])
+  }),
+
+  'an operation cannot submit a second command': scenario(once, async (scene) => {
+    const submit = await openLedger(scene)
+    assert.equal(await scene.attempt(() => submit.addAndGive('a')), 'second-command (unknown)')
+    assert.equal(scene.state.ledger.tickets, 1)
+  }),
+
+  'the roles of the running version count, also on a node with a newer build': scenario(
+    [{ isPrevious: true }],
+    async (scene) => {
+      await scene.cluster.install(2, scene.builds.service)
+      await scene.cluster.repair()
+      const { urls, token } = await scene.addIdentity('bob', 'client')
+      const { submit } = connect<Simulated>(urls, { token }).part('ledger')
+      assert.equal(await scene.attempt(() => submit.open()), 'forbidden (unapplied)')
+    },
+  ),
+
+  'a put waits out a stall of 23 s': scenario([{ failureDetectionMs: 23_400 }], async (scene) => {
+    const store = new StoreClient(scene.options)
+    await scene.act(() => store.put('a', '1'))
+    void scene.cluster.stall()
+    assert.equal(await scene.attempt(() => store.put('a', '2')), 'ok')
+  }),
+
+  'behind one address, calls, a watch and a lock leave a node that is cut off': scenario(
+    behind('balancer'),
+    async (scene) => {
+      const { cluster } = scene
+      const { lock, seen } = await holdAndWatch(scene)
+      for (const nodeid of cluster.nodes) {
+        await cluster.isolate(nodeid)
+        await cluster.clock.advance(20_000)
+        assert.equal(await scene.attempt(() => scene.client.part('ledger').submit.add('a')), 'ok')
+        await cluster.until('the watch continues', () => seen.count === nodeid, 5_000)
+        assert.equal(lock.signal.aborted, false, 'The lock is lost')
+        await cluster.repair()
+        await cluster.clock.advance(5_000)
+      }
+    },
+  ),
+
+  'behind round robin, a handler starts once, and survives resets': scenario(
+    behind('balancer'),
+    async (scene) => {
+      const ends = await startRun(scene)
+      for (let count = 0; count < 4; count++) {
+        scene.resetConnections()
+        await scene.cluster.clock.advance(16_000)
+      }
+      assert.deepEqual(ends, ['completed'])
+    },
+  ),
+
+  "a proxy's own errors end no watch, lock or handler": scenario(
+    [...behind('balancer'), { way: 'proxies' }],
+    async (scene) => {
+      const { cluster } = scene
+      const { lock, seen } = await holdAndWatch(scene)
+      const ends = await startRun(scene)
+      for (const status of [404, 429, 500, 521]) {
+        for (const proxy of [cluster.balancer, ...cluster.proxies]) proxy.fail(status)
+        const outcome = scene.attempt(() => scene.client.part('ledger').submit.add('a'))
+        await cluster.clock.advance(2_000)
+        await cluster.repair()
+        assert.equal(await outcome, 'ok')
+        await cluster.clock.advance(15_000)
+      }
+      assert.deepEqual([seen.count, lock.signal.aborted, ends], [4, false, ['completed']])
+    },
+  ),
+
+  'a URL that has never responded as a node fails after the deadline, even for a worker': scenario(
+    [{ way: 'balancer' }],
+    async (scene) => {
+      scene.cluster.balancer.fail(404)
+      const startMs = performance.now()
+      const work = scene.act(() =>
+        new JobClient(scene.options).work({ task() {} }, AbortSignal.timeout(60_000)),
+      )
+      await assert.rejects(work, {
+        code: 'unexpected-response',
+        message: /status 404\. Is this the address of a node\?/,
+      })
+      assert.ok(Math.abs(performance.now() - startMs - 10_500) < 1_000)
+    },
+  ),
+
+  "after a proxy's 401, the client gets one new token, and then tries the other URLs": scenario(
+    [{ way: 'proxies' }],
+    async (scene) => {
+      let tokens = 0
+      const store = new StoreClient({ ...scene.options, token: () => `${++tokens && 'ann'}` })
+      scene.cluster.proxies[0]?.fail(401)
+      assert.deepEqual([await scene.attempt(() => store.put('a', '1')), tokens], ['ok', 2])
+      for (const proxy of scene.cluster.proxies) proxy.fail(403)
+      const startMs = performance.now()
+      assert.equal(await scene.attempt(() => store.put('a', '2')), 'unexpected-response (unknown)')
+      assert.ok(performance.now() - startMs < 1_000)
+    },
+  ),
+
+  "a lock's lease counts from the request of its renewal, and not from the late response": scenario(
+    once,
+    async (scene) => {
+      const { cluster } = scene
+      const session = await scene.act(() =>
+        new LockClient(scene.options).openSession({ ttlMs: 15_000, graceMs: 0 }),
+      )
+      const lock = await scene.act(() => session.acquire('db'))
+      const other = await new LockClient(await scene.addIdentity('bob', 'client')).openSession()
+      const granted = other.acquire('db')
+      // The renewal after 5 s is the last that arrives, and its response takes 1.5 s.
+      await cluster.clock.advance(4_500)
+      for (const { peer } of cluster.listConnections(scene.process))
+        if (peer) peer.arrivalMs = performance.now() + 2_000
+      await cluster.clock.advance(2_200)
+      scene.process.pause()
+      await granted
+      assert.ok(lock.expiresAtNs() <= process.hrtime.bigint(), 'Two leases on the lock are valid together')
+    },
+  ),
+
+  'a late copy of an abandoned acquire never takes the lock': scenario(once, async (scene) => {
+    const { cluster } = scene
+    const session = await scene.act(() => new LockClient(scene.options).openSession())
+    for (const socket of cluster.listConnections(scene.process)) socket.arrivalMs = performance.now() + 5_000
+    await scene.act(async () => (await session.acquire('db')).release())
+    await cluster.clock.advance(10_000)
+    assert.deepEqual((await new LockClient(await scene.addIdentity('bob', 'client')).get('db')).holders, [])
+  }),
+}

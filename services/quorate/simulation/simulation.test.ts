@@ -1,0 +1,14 @@
+// Plays a few seeds. `npm run simulate:services` plays many.
+
+import { runSimulation } from '@quorate/testkit'
+import { test } from 'uvu'
+import { ok } from 'uvu/assert'
+
+const file = new URL('simulation.ts', import.meta.url)
+
+test('the clients of all services keep their promises under simulated faults', async () => {
+  const { events } = await runSimulation(file, { seed: 2, seeds: 8 })
+  ok(events['lock held'] && events['run succeeded'], `${Object.keys(events)}`)
+})
+
+test.run()
