@@ -3,7 +3,7 @@
 
 import { strict as assert } from 'node:assert'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { connect, JobClient, LockClient, StoreClient } from '@quorate/client'
+import { connect, JobClient, type JobSpec, LockClient, StoreClient } from '@quorate/client'
 import { playScene, type Scene, type SceneOptions } from './scene.ts'
 import type { Simulated } from './service.ts'
 
@@ -35,7 +35,7 @@ async function openLedger(scene: Scene) {
 }
 
 /** Starts one run whose handler works for a minute. Returns how each of its starts has ended so far. */
-async function startRun(scene: Scene): Promise<string[]> {
+async function startRun(scene: Scene, spec: JobSpec = {}): Promise<string[]> {
   const ends: string[] = []
   const task = async ({ signal }: { signal: AbortSignal }): Promise<void> => {
     const place = ends.push('running') - 1
@@ -43,7 +43,7 @@ async function startRun(scene: Scene): Promise<string[]> {
   }
   void scene.act(() => new JobClient(scene.options).work({ task }, new AbortController().signal))
   const jobs = new JobClient(await scene.addIdentity('scheduler', 'operator'))
-  await jobs.put('task', { handler: 'task' })
+  await jobs.put('task', { ...spec, handler: 'task' })
   await jobs.run('task')
   await scene.cluster.until('the handler starts', () => ends.length > 0, 10_000)
   return ends
@@ -256,6 +256,54 @@ export const scenarios: Readonly<Record<string, () => Promise<void>>> = {
       scene.process.pause()
       await granted
       assert.ok(lock.expiresAtNs() <= process.hrtime.bigint(), 'Two leases on the lock are valid together')
+    },
+  ),
+
+  'a handler survives a pause that is as long as the stall after a dead host': scenario(
+    [2_500, 8_000, 23_400].map((failureDetectionMs) => ({ failureDetectionMs })),
+    async (scene) => {
+      const { cluster, process } = scene
+      const ends = await startRun(scene)
+      for (const beforeMs of [4_000, 7_000]) {
+        await cluster.clock.advance(beforeMs)
+        process.pause()
+        await cluster.clock.advance(cluster.failureDetectionMs)
+        process.continue(cluster.random)
+      }
+      await cluster.clock.advance(60_000)
+      assert.deepEqual(ends, ['completed'])
+    },
+  ),
+
+  'a run that has timed out starts again only when its unreachable handler has stopped': scenario(
+    [{ failureDetectionMs: 8_000, way: 'proxies' }],
+    async (scene) => {
+      const { cluster } = scene
+      const ends = await startRun(scene, { timeout: '3s', retries: 1, retryAfter: '1s' })
+      const other = new JobClient(await scene.addIdentity('bob', 'client'))
+      const seen: (string | undefined)[] = []
+      void other.work({ task: () => seen.push(ends[0]) }, new AbortController().signal)
+      await cluster.clock.advance(2_000)
+      for (const proxy of cluster.proxies) proxy.fail(502)
+      await cluster.until('the second attempt', () => seen.length > 0)
+      assert.deepEqual(seen, ['aborted'])
+    },
+  ),
+
+  'a burst of costly commands ends no lease, and lets other clients go first': scenario(
+    once,
+    async (scene) => {
+      const { lock } = await holdAndWatch(scene)
+      const ends = await startRun(scene)
+      const { urls, token } = await scene.addIdentity('bob', 'client')
+      const { submit } = connect<Simulated>(urls, { token }).part('ledger')
+      const burst = Promise.all(Array.from({ length: 500 }, () => submit.compute(25)))
+      await sleep(1_000)
+      const startMs = performance.now()
+      await scene.act(() => new StoreClient({ urls, token: 'ann' }).put('a', '1'))
+      assert.ok(performance.now() - startMs < 2_000, 'The put has waited for the burst')
+      await burst
+      assert.deepEqual([lock.signal.aborted, ends], [false, ['running']])
     },
   ),
 

@@ -28,8 +28,8 @@ export interface Work extends Omit<HandlerRun, 'handler' | 'input'> {
 /** Performs a run. If it throws, the run has failed. */
 export type Handler = (work: Work) => unknown
 
-/** Shortest time between two renewals of a lease, even if the lease is about to end. */
-const renewalMsMin = 500
+/** Time between two renewals, which also carry the output. A lease that is about to end gets a quarter of its rest. */
+const renewalMs = { usual: 1_250, least: 250 }
 
 /** How long to ask a silent node for the first lease, in milliseconds. The node has then normally given the run up. */
 const firstLeaseMs = 10_000
@@ -108,7 +108,7 @@ class RunWorker {
     const finished = new AbortController()
     const called = this.#call(handler, work.signal).finally(() => finished.abort())
     while (!finished.signal.aborted && !lease.signal.aborted) {
-      await pause(Math.max(this.#leaseMs / 4, renewalMsMin), finished.signal)
+      await pause(Math.max(Math.min(this.#leaseMs / 4, renewalMs.usual), renewalMs.least), finished.signal)
       if (!finished.signal.aborted) await this.#send()
     }
     const outcome = await called

@@ -34,6 +34,8 @@ export interface SlowCall {
 export class Pacer {
   /** The last slow call, until the owner sets this to `null`. A pause or the end of the entry follows each one. */
   slowCall: SlowCall | null = null
+  /** The time that all finished entries have taken. */
+  totalMs = 0
   readonly #readMs: () => number
   #lastMs = 0
   #sliceMs = 0
@@ -73,6 +75,7 @@ export class Pacer {
 
   endEntry(): void {
     this.lap()
+    this.totalMs += this.#entryMs
     this.#shortEntries = this.#entryMs >= longEntryMs ? 0 : this.#shortEntries + 1
   }
 

@@ -246,6 +246,10 @@ export class Loop {
     if (ports.storage !== null) ports.storage.stored = null
   }
 
+  get applyingMs(): number {
+    return this.#pacer.totalMs
+  }
+
   get clusterTimeMs(): number {
     const { state } = this.engine
     return estimateTime(state) + this.#ports.clock.monotonicMs() - state.nowMs

@@ -6,6 +6,7 @@ import { QuorateError, Rejection } from '@quorate/core'
 import { Scope } from '../access/prefixes.ts'
 import { callerOf } from '../access/users.ts'
 import { RequestError, ServiceBug } from '../errors.ts'
+import type { CommandWindow } from '../overload/command-window.ts'
 import type { FairScheduler } from '../overload/fair-scheduler.ts'
 import type { Call, QueryCall } from '../service/call.ts'
 import type { AnyOperation } from '../service/operation.ts'
@@ -144,6 +145,7 @@ export class CommandCall extends ReadCall implements Call {
   progress: Progress = 'untouched'
   readonly #checked: CheckedCall | null
   readonly #idempotency: CallRequest['idempotency']
+  readonly #window: CommandWindow
   #hasSubmitted = false
 
   /** @param checked `null` in a hand-written route */
@@ -152,11 +154,13 @@ export class CommandCall extends ReadCall implements Call {
     request: CallRequest,
     checked: CheckedCall | null,
     scheduler: FairScheduler,
+    window: CommandWindow,
   ) {
     super(instance, request, checked?.name ?? 'routes', scheduler)
     const given = request.idempotency
     this.idempotencyKey = given?.sequence === undefined ? given?.key : `${given.sequence}${given.key}`
     this.#checked = checked
+    this.#window = window
     this.#idempotency = checked?.operation.idempotent ? undefined : request.idempotency
   }
 
@@ -191,16 +195,22 @@ export class CommandCall extends ReadCall implements Call {
       fingerprint: checked === null ? undefined : [checked.name, name, checked.input.given],
       retryOn,
     }
-    const submit = Reflect.get(
-      this.node.submitWith({ idempotency, caller: this.caller, isParsed: true }),
-      name,
-    )
+    const turn = this.#window.enter(this.identity.name)
+    // The code of the operation may fail without awaiting this command.
     this.progress = 'in-doubt'
+    if (turn !== null)
+      await turn.catch((error) => {
+        this.progress = 'untouched'
+        throw error
+      })
     try {
-      const result = await submit(input)
+      const commands = this.node.submitWith({ idempotency, caller: this.caller, isParsed: true })
+      const result = await Reflect.get(commands, name)(input)
+      this.#window.leave()
       this.progress = 'applied'
       return result
     } catch (error) {
+      this.#window.leave(error)
       // The group does not remember the rejection that a blocking command waits out.
       const isRemembered = !(error instanceof Rejection && error.code === retryOn)
       const progress = progressAfter(error)

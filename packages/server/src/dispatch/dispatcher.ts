@@ -11,6 +11,7 @@ import { checkRule } from '../access/rules.ts'
 import type { UserSource } from '../access/users.ts'
 import { isUser } from '../access/users.ts'
 import type { RequestError } from '../errors.ts'
+import { CommandWindow } from '../overload/command-window.ts'
 import type { FairScheduler, Requester } from '../overload/fair-scheduler.ts'
 import type { JsonSize } from '../overload/json-values.ts'
 import type { Call, QueryCall } from '../service/call.ts'
@@ -79,11 +80,13 @@ export class Dispatcher {
   readonly targets: ReadonlyMap<string, Target>
   readonly #options: DispatcherOptions
   readonly #inputs = new InputBudget()
+  readonly #window: CommandWindow
 
   constructor(services: readonly OpenService[], options: DispatcherOptions) {
     this.services = services
     this.targets = new Map(services.flatMap(listTargets).map((target) => [target.path, target]))
     this.#options = options
+    this.#window = new CommandWindow(options.replica)
   }
 
   /** Returns the sources of the users who may call a target, or else those of all services. */
@@ -144,7 +147,7 @@ export class Dispatcher {
     request: CallRequest,
     code: (call: Call) => Result,
   ): Promise<Awaited<Result>> {
-    const call = new CommandCall(instance, request, null, this.#options.scheduler)
+    const call = new CommandCall(instance, request, null, this.#options.scheduler, this.#window)
     try {
       return await code(call)
     } catch (error) {
@@ -172,7 +175,7 @@ export class Dispatcher {
     const { failures, polls, scheduler } = this.#options
     const { instance, operation, name, request, input } = checked
     const isCommand = operation.kind === 'commands'
-    const command = isCommand ? new CommandCall(instance, request, checked, scheduler) : null
+    const command = isCommand ? new CommandCall(instance, request, checked, scheduler, this.#window) : null
     let releaseInput: (() => void) | null = null
     try {
       releaseInput = this.#inputs.take(checked)

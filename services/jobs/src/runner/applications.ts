@@ -3,6 +3,9 @@
 //
 // An application has a lease on each of its runs. It must renew the lease before it starts the run, and then regularly.
 // If it cannot, it ends the handler when the lease expires. The run then counts as lost, and can start elsewhere.
+//
+// The lease is the rest of this node's own. So a handler survives the same stalls and pauses as any other attempt, and
+// its renewals need no log entry.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { HandlerRun, RunLease } from '@quorate/client'
@@ -31,14 +34,8 @@ export interface HandlerOutcome {
   readonly omitted?: number | undefined
 }
 
-/**
- * Longest lease of an application, in milliseconds. The replica waits at most five seconds for the end of a stopped
- * attempt. If an application that is cut off had a longer lease, it could still be at work when the next run starts.
- *
- * This node renews the lease without asking the group, for as long as its own lease lasts. So a handler survives a dead
- * host like any other attempt.
- */
-const leaseMsMax = 5_000
+/** An application that has not asked for its first lease within this time gets no run, in milliseconds. */
+const claimMs = 5_000
 
 /**
  * If the group has not recorded the start of a run within this time, in milliseconds, the application gets a lease
@@ -244,7 +241,8 @@ class ApplicationRun {
     // the lease expires. It must not end earlier, because an application that is cut off may still work on it.
     if (!isStopped) {
       const leftMs = Number(lease.expiresAtNs() - process.hrtime.bigint()) / 1e6
-      this.#leaseEndMs = nowMs + Math.min(leaseMsMax, leftMs)
+      this.#leaseEndMs = nowMs + (this.#begun === null ? Math.min(claimMs, leftMs) : leftMs)
+      if (this.#begun !== null) this.attempt.lend(leftMs)
     }
     const leaseMs = Math.max(0, Math.floor(this.#leaseEndMs - nowMs))
     clearTimeout(this.#timer)

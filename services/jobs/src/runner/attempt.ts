@@ -14,6 +14,8 @@ export interface RunAttempt extends Omit<AttemptInput, 'spec' | 'target' | 'caus
   readonly lockToken: number | null
   /** All work of the attempt must have ended when the lease expires. */
   readonly lease: HeldLease
+  /** As in `EffectLease`. */
+  lend(ms: number): void
   readonly output: Output
   /** Tells the group that the attempt starts. @throws {Error} it must not start */
   begin(): Promise<void>

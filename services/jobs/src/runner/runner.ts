@@ -135,7 +135,7 @@ class Runner {
       const lockToken = lock?.token ?? null
       const cause = describeCause(input, this.#pageUrl())
       const result = await this.#performInTime(
-        { ...input, spec, cause, token, lockToken, lease, output, begin },
+        { ...input, spec, cause, token, lockToken, lease, lend: lease.lend, output, begin },
         lock,
       )
       output.end()

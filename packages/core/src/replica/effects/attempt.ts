@@ -28,6 +28,11 @@ export interface EffectLease extends HeldLease {
    * seconds, even if the promise is still pending. `spawnLeased` calls this method for its child process.
    */
   waitUntil(ended: Promise<unknown>): void
+  /**
+   * Call this when you let a process that you cannot kill work for `ms` more, at most until `expiresAtNs()`. If `signal`
+   * fires meanwhile, the attempt waits for its handler until then, instead of for five seconds (R14.5).
+   */
+  lend(ms: number): void
 }
 
 /** The second argument of an effect's handler. */
@@ -69,6 +74,8 @@ export class Attempt {
   /** The outcome of an aborted attempt, whatever its handler returns; `null` until it is aborted. */
   #abortedAs: EffectOutcome | null = null
   #hasEnded = false
+  /** On the monotonic clock. */
+  #lentUntilMs = 0
   /** Promises for which the attempt waits besides its handler. */
   readonly #awaited = new Set<Promise<unknown>>()
   #cancelTimer: CancelTimer = () => {}
@@ -108,7 +115,9 @@ export class Attempt {
     if (this.#abortedAs !== null || this.#hasEnded) return
     this.#abortedAs = outcome
     this.#cancelTimer()
-    this.#cancelTimer = this.#options.clock.setTimer(graceMs, () => this.#end(outcome))
+    const { clock } = this.#options
+    const waitMs = Math.max(graceMs, this.#lentUntilMs - clock.monotonicMs())
+    this.#cancelTimer = clock.setTimer(waitMs, () => this.#end(outcome))
   }
 
   async #run(): Promise<void> {
@@ -129,6 +138,9 @@ export class Attempt {
         this.#awaited.add(ended)
         const remove = (): boolean => this.#awaited.delete(ended)
         ended.then(remove, remove)
+      },
+      lend: (ms) => {
+        this.#lentUntilMs = Math.max(this.#lentUntilMs, this.#options.clock.monotonicMs() + ms)
       },
     }
     let hasReturned = false

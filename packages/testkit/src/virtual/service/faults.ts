@@ -105,15 +105,16 @@ export const faults: Readonly<Record<ServiceFault, Fault>> = {
       const { random, balancer, proxies } = cluster
       const failing = [balancer, random.pick(proxies)]
       for (const proxy of failing) proxy.fail(random.pick(proxyStatuses))
-      await last(3_000)
+      await last(2_000)
       for (const proxy of failing) proxy.failure = null
     },
   },
+  /** A client survives a pause for as long as it survives a stall. */
   'client-pause': {
     target: 'client',
     async cause({ cluster, client, last }) {
       client.pause()
-      await last(4_500)
+      await last(cluster.failureDetectionMs)
       client.continue(cluster.random)
     },
   },
