@@ -5,7 +5,9 @@ import { dirname, join } from 'node:path'
 import { test } from 'uvu'
 import { changesOf, seededFaultNames } from '../../packages/core/seeded-faults/catalogue.ts'
 import { faultyText } from '../../packages/core/seeded-faults/faulty-copy.ts'
+import { seededFaults } from '../../services/quorate/simulation/seeded-faults.ts'
 import { root } from '../root.ts'
+import { applyChanges } from '../simulate/faulty-bundle.ts'
 import { temporaryFolder } from '../temporary-folder.ts'
 import { run, tool } from '../tools.ts'
 
@@ -34,6 +36,11 @@ test('each seeded fault replaces a text that occurs once, and the result compile
   writeFileSync(join(folder, 'package.json'), '{ "type": "module" }')
   writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify(config))
   await run(tool('tsc'), ['-p', folder])
+})
+
+test('each seeded fault of the services replaces a text that occurs once', () => {
+  for (const { changes } of Object.values(seededFaults))
+    for (const { file } of changes) applyChanges(file, changes)
 })
 
 test.run()

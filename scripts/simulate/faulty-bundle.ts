@@ -8,6 +8,8 @@ import { type Change, seededFaults } from '../../services/quorate/simulation/see
 import { root } from '../root.ts'
 import { temporaryFolder } from '../temporary-folder.ts'
 
+const folder = temporaryFolder('simulation')
+
 /**
  * Returns the path of a temporary file with the module and all sources of this workspace that it imports.
  *
@@ -20,7 +22,7 @@ export async function bundleWithFault(entry: string, fault?: string): Promise<st
     throw new Error(
       `There is no seeded fault '${fault}'. Choose one of: ${Object.keys(seededFaults).join(', ')}`,
     )
-  const outfile = join(temporaryFolder('simulation'), 'simulation.mjs')
+  const outfile = join(folder, `${fault ?? 'original'}.mjs`)
   const plugin: Plugin = {
     name: 'seeded-fault',
     setup({ onLoad, onResolve, resolve }) {

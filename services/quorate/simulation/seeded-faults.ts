@@ -13,6 +13,151 @@ interface SeededFault {
   /** Behaviour with the fault. */
   readonly fault: string
   readonly changes: readonly Change[]
+  /** Start of the name of the scenario that notices it. */
+  readonly scenario: string
 }
 
-export const seededFaults: Readonly<Record<string, SeededFault>> = {}
+const base = 'packages/client/src/base'
+const dispatch = 'packages/server/src/dispatch'
+
+export const seededFaults: Readonly<Record<string, SeededFault>> = {
+  'forgets-lost-response': {
+    fault: 'The rejection of a retry counts as unapplied, although an earlier copy got no response.',
+    scenario: 'a value of a lock is in doubt',
+    changes: [
+      {
+        file: `${base}/errors.ts`,
+        text: "response.mayHaveApplied ? 'unknown' : earlier",
+        becomes: 'earlier',
+      },
+    ],
+  },
+  'trusts-keyless-rejection': {
+    fault: "The group's rejection of one copy vouches for the others, although they share no key.",
+    scenario: 'a value of a lock is in doubt',
+    changes: [{ file: `${base}/errors.ts`, text: ' && hasKey && ', becomes: ' && ' }],
+  },
+  'vouches-without-the-group': {
+    fault: "A node says 'unapplied' for a command that has not reached the log.",
+    scenario: "an operation's own rejection",
+    changes: [
+      { file: `${dispatch}/failures.ts`, text: 'untouched: undefined', becomes: "untouched: 'unapplied'" },
+    ],
+  },
+  'own-key-is-fresh': {
+    fault: "The client takes the caller's idempotency key for a new one.",
+    scenario: "with the caller's own key",
+    changes: [
+      {
+        file: `${base}/exactly-once.ts`,
+        text: "responseTimeoutMs, outcome: 'unknown' }",
+        becomes: 'responseTimeoutMs }',
+      },
+    ],
+  },
+  'renumbers-in-doubt': {
+    fault: 'A command that may have been applied is sent again under a new number.',
+    scenario: 'a command that may have been applied',
+    changes: [{ file: `${base}/exactly-once.ts`, text: " || rejection.outcome !== 'unapplied'" }],
+  },
+  'numbers-each-attempt': {
+    fault: 'Each attempt of a command gets a new number.',
+    scenario: 'a command whose response is lost',
+    changes: [
+      { file: `${base}/exactly-once.ts`, text: 'numbered ??= number()', becomes: 'numbered = number()' },
+    ],
+  },
+  'stays-on-its-connection': {
+    fault: 'Behind one address, a client keeps the connection to a node that cannot serve it.',
+    scenario: 'behind one address',
+    changes: [
+      { file: `${base}/nodes.ts`, text: 'attempt.flight?.channel.retire()', becomes: 'void attempt' },
+      { file: `${base}/event-stream.ts`, text: 'node.reconnect()' },
+    ],
+  },
+  'any-node-ends-a-run': {
+    fault: 'A node that has not assigned an attempt says that it has ended.',
+    scenario: 'behind round robin',
+    changes: [
+      { file: 'services/jobs/src/server/operations/attempts.ts', text: 'assigner !== own', becomes: 'false' },
+    ],
+  },
+  'takes-proxy-for-node': {
+    fault: "A proxy's own error counts as a node's rejection.",
+    scenario: "a proxy's own errors",
+    changes: [
+      { file: `${base}/nodes.ts`, text: ' || !isFromNode(result)) return null', becomes: ') return null' },
+    ],
+  },
+  'waits-at-mistyped-url': {
+    fault: 'A worker waits for ever at a URL that is not that of a node.',
+    scenario: 'a URL that has never responded',
+    changes: [{ file: `${base}/nodes.ts`, text: '!this.#hasMetNode && foreign.size > 0', becomes: 'false' }],
+  },
+  'expires-during-stall': {
+    fault: 'A command expires while its client still waits for a stall to end.',
+    scenario: 'a put waits out',
+    changes: [{ file: `${base}/exactly-once.ts`, text: ' + this.#nodes.extensionMs' }],
+  },
+  'short-handler-lease': {
+    fault: 'The lease of a handler is 5 s, whatever the TTL is.',
+    scenario: 'a handler survives a pause',
+    changes: [
+      {
+        file: 'services/jobs/src/runner/applications.ts',
+        text: 'this.#begun === null ? Math',
+        becomes: 'true ? Math',
+      },
+    ],
+  },
+  'attempt-ends-before-its-loan': {
+    fault: 'A run starts again while the lease of its unreachable handler still lasts (R14.5).',
+    scenario: 'a run that has timed out',
+    changes: [
+      {
+        file: 'services/jobs/src/runner/applications.ts',
+        text: 'this.attempt.lend(leftMs)',
+        becomes: 'void leftMs',
+      },
+    ],
+  },
+  'admits-all-commands': {
+    fault: 'A burst of costly commands is in the log ahead of all renewals.',
+    scenario: 'a burst of costly commands',
+    changes: [
+      {
+        file: 'packages/server/src/overload/command-window.ts',
+        text: 'this.#open < this.#size && this.#waiting.size === 0',
+        becomes: 'true',
+      },
+    ],
+  },
+  'submits-twice': {
+    fault: 'An operation may submit a second command.',
+    scenario: 'an operation cannot submit a second',
+    changes: [{ file: `${dispatch}/call.ts`, text: 'this.#hasSubmitted = true' }],
+  },
+  'skips-role-of-running-version': {
+    fault: 'A call is admitted if any version of the service admits it.',
+    scenario: 'the roles of the running version',
+    changes: [{ file: `${dispatch}/dispatcher.ts`, text: 'checkRule(identity, ruleOf(operation))' }],
+  },
+  'lease-from-response': {
+    fault: 'A session counts its lease from the response to its renewal.',
+    scenario: "a lock's lease counts from",
+    changes: [
+      {
+        file: 'packages/client/src/locks/keep-alive.ts',
+        text: 'response.sentAtMs',
+        becomes: 'performance.now()',
+      },
+    ],
+  },
+  'keeps-its-generation': {
+    fault: 'A session keeps its generation after a missing response.',
+    scenario: 'a late copy of an abandoned acquire',
+    changes: [
+      { file: 'packages/client/src/locks/commands.ts', text: 'generation + 1', becomes: 'generation' },
+    ],
+  },
+}

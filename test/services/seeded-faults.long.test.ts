@@ -1,0 +1,26 @@
+// The simulation of the services notices each of their seeded faults. scenarios.test.ts passes without the faults.
+
+import { spawnSync } from 'node:child_process'
+import { test } from 'uvu'
+import { match } from 'uvu/assert'
+import { bundleWithFault } from '../../scripts/simulate/faulty-bundle.ts'
+import { seededFaults } from '../../services/quorate/simulation/seeded-faults.ts'
+
+/** Any other error than a failed check only shows that the fault or the scenario is broken. */
+const play = `
+  const { scenarios } = await import(process.argv[1])
+  const [, scenario] = Object.entries(scenarios).find(([name]) => name.startsWith(process.argv[2]))
+  console.log(await scenario().then(() => 'The scenario passes', String))`
+
+for (const [name, { scenario }] of Object.entries(seededFaults))
+  test(`the simulation notices ${name}`, async () => {
+    const file = await bundleWithFault('services/quorate/simulation/scenarios.ts', name)
+    const { stdout, stderr } = spawnSync(
+      process.execPath,
+      ['--input-type=module', '--eval', play, file, scenario],
+      { encoding: 'utf8' },
+    )
+    match(stdout, /^(AssertionError|Error: Not within)/, stdout + stderr)
+  })
+
+test.run()
