@@ -1,7 +1,7 @@
 // Scripted runs of the simulation, for promises that need one exact order of faults.
 
 import { type ClientOptions, type Connection, connect, ServiceError } from '@quorate/client'
-import type { Machine } from '@quorate/core'
+import type { Machine, StateOf } from '@quorate/core'
 import { ServiceCluster, type ServiceClusterOptions, type Way } from '@quorate/testkit/simulation'
 import { createBuilds, type Simulated } from './service.ts'
 
@@ -30,7 +30,7 @@ export class Scene {
   }
 
   /** The state of the first node that runs. */
-  get state(): ReturnType<Simulated['machine']['initial']> {
+  get state(): StateOf<Simulated['machine']> {
     return [...this.cluster.services.values()][0]?.replica.state as never
   }
 

@@ -26,7 +26,7 @@ export interface Workload {
 }
 
 /** The options of a client that no fault has hit. */
-export type Operator = { readonly urls: readonly string[]; readonly token: string }
+type Operator = { readonly urls: readonly string[]; readonly token: string }
 
 /**
  * Returns whether a fault explains that a node has lost its work.

@@ -44,11 +44,8 @@ export async function* follow(
   signal: AbortSignal,
   options: FollowOptions = {},
 ): AsyncGenerator<ServiceEvent> {
-  for (
-    let [pauseMs, policy] = [retryMs.first, options];
-    ;
-    policy = { ...options, untilMs: Number.POSITIVE_INFINITY }
-  ) {
+  let policy: Policy = options
+  for (let pauseMs = retryMs.first; ; ) {
     let rejections = 0
     const judge = (rejection: FinalResponse): 'elsewhere' | 'done' =>
       localRejections.includes(`${failureOf(rejection)?.code}`) &&
@@ -69,6 +66,12 @@ export async function* follow(
     }
     signal.throwIfAborted()
     node.reconnect()
+    // If the current node has rejected this stream, it would send the next one to the same node again.
+    policy = {
+      ...options,
+      untilMs: Number.POSITIVE_INFINITY,
+      after: node === nodes.current ? undefined : node,
+    }
     nodes.leave(node, 'its event stream has closed')
     if (isFirst && hasMajority) yield { event: 'missed', data: {}, id: undefined, node }
     if (hasMajority || !isFirst) pauseMs = retryMs.first
@@ -79,7 +82,7 @@ export async function* follow(
 
 function failedStream(data: unknown): ServiceError {
   const { code, message, ...details } = Object(data) as Record<string, unknown>
-  return new ServiceError(String(code), String(message), { details })
+  return new ServiceError(String(code), String(message), { outcome: 'unapplied', details })
 }
 
 /** Yields the events of one stream, until its connection closes for any reason. */

@@ -140,7 +140,7 @@ test('a client retries with new credentials, and gives up if there are none', as
   ;[valid, inFile] = ['new', 'new']
   is(await ask(), 200)
   ;[valid, inFile] = ['newer', 'wrong']
-  is(await ask(), 401)
+  match(await ask().catch(({ message }) => message), /status 401/)
   nodes.close()
   server.close()
 })

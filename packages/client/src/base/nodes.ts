@@ -27,6 +27,8 @@ export interface Policy extends RetryOptions, Pick<Timeouts, 'isUrgent' | 'moves
   readonly responseTimeoutMs?: number | undefined
   /** The only URL to ask. */
   readonly node?: Node
+  /** The first attempt goes to the URL after this one, instead of the current one. */
+  readonly after?: Node | undefined
   /** The outcome before the first attempt. Default: `unapplied`. */
   readonly outcome?: Outcome
   /** Decides what follows a node's rejection: by default, `done`. `again` asks the same node immediately. */
@@ -191,7 +193,7 @@ export class Nodes {
     retries: Retries | undefined,
   ): Promise<Ended> {
     const { isUrgent, movesOn, signal } = policy
-    const node = policy.node ?? retries?.next ?? this.current
+    const node = policy.node ?? (retries ? retries.next : this.#after(policy.after)) ?? this.current
     // If all nodes are slow, each gets more time when it is asked again.
     const rounds = isUrgent || retries === undefined ? 0 : Math.floor(retries.count / this.all.length)
     const responseTimeoutMs =
@@ -226,13 +228,16 @@ export class Nodes {
   /** Chooses another connection, and if possible another URL. Returns how often all have been asked. */
   #moveOn(ended: Ended, isSentOn: boolean, retries: Retries, policy: Policy): number {
     const { node, attempt, result } = ended
-    const { all } = this
-    const urls = policy.node === undefined ? all.length : 1
+    const urls = policy.node === undefined ? this.all.length : 1
     retries.add(ended, retries.count < urls)
     if (!(result instanceof NoResponse)) attempt.flight?.channel.retire()
-    if (isSentOn || retries.next !== null) retries.next = all[(all.indexOf(node) + 1) % all.length] ?? null
+    if (isSentOn || retries.next !== null) retries.next = this.#after(node) ?? null
     if (!isSentOn) this.leave(node, result instanceof NoResponse ? result.message : describe(result))
     return retries.count / urls
+  }
+
+  #after(node: Node | undefined, { all } = this): Node | undefined {
+    return node && all[(all.indexOf(node) + 1) % all.length]
   }
 
   #isOver(rounds: number, { foreign, isStalled }: Retries, startMs: number, endMs: number): boolean {

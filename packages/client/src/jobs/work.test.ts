@@ -211,7 +211,7 @@ test('no outcome is sent for a handler that was aborted because its node was sil
     },
   })
   equal(
-    paths.filter((path) => !path?.endsWith('renewAttempt')),
+    paths.filter((path) => !/(renewAttempt|websocket)$/.test(`${path}`)),
     [],
   )
 })

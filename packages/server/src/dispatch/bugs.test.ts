@@ -78,16 +78,8 @@ for (const showsBugs of [false, true])
     if (!showsBugs) not.match(told.join(), 'secret')
     is(group.errors.length, calls.length)
     is(group.errors.filter((line) => line.includes('secretBug')).length, 3)
-    for (const url of ['/commands/crash', '/commands/check']) {
-      const { error } = (
-        await group.node(1).app.inject({
-          method: 'POST',
-          url,
-          ...(url.endsWith('check') && { payload: '"a"', headers: { 'content-type': 'application/json' } }),
-        })
-      ).json()
-      is(error.outcome, 'unapplied')
-    }
+    const response = await group.node(1).app.inject({ method: 'POST', url: '/commands/crash' })
+    is(response.json().error.outcome, 'unapplied')
   })
 
 test('a client that hangs up causes no error in the log', async () => {

@@ -58,8 +58,8 @@ export class Failures {
   describe(error: unknown, facts: CallFacts = {}): RequestError {
     const { status, code, message, headers, details, isInDoubt } = this.#classify(error, facts)
     const { progress = 'untouched' } = facts
-    const outcome = isInDoubt ? 'unknown' : outcomes[progress]
     // 503 means that this request was not applied and never will be. 504 means that it may have been, or may be later.
+    const outcome = isInDoubt ? 'unknown' : (outcomes[progress] ?? (status === 503 ? 'unapplied' : undefined))
     const isTimeout = status === 503 && outcome === 'unknown'
     return new RequestError(isTimeout ? 504 : status, code, isTimeout ? unknown : message, {
       ...(headers && { headers }),

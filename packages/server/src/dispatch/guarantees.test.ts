@@ -122,18 +122,12 @@ for (const [title, [first, next]] of Object.entries(deployments)) {
       })
     }
 
-    test(`${adapter}: each of several commands is applied once, and a failure after the first is not unapplied`, async () => {
-      for (const [second, outcome, cents] of [
-        [2, [100, 300], 300],
-        [-9, 'overdrawn unknown', 100],
-        [13, 'reducer-failed unknown', 100],
-      ]) {
-        const account = randomUUID()
-        const payments = [1, second].map((amount) => ({ account, amount }))
-        for (const nodeid of [1, 2])
-          equal(await call('/commands/bank/payEach', payments, { nodeid, key: account }), outcome)
-        equal(await call('/queries/bank/balance', { account }), { cents })
-      }
+    test(`${adapter}: a second command is not submitted, and the failure does not deny the first`, async () => {
+      const account = randomUUID()
+      const payments = [1, 2].map((amount) => ({ account, amount }))
+      for (const nodeid of [1, 2])
+        is(await call('/commands/bank/payEach', payments, { nodeid, key: account }), 'second-command unknown')
+      equal(await call('/queries/bank/balance', { account }), { cents: 100 })
     })
   }
 
@@ -145,17 +139,17 @@ for (const [title, [first, next]] of Object.entries(deployments)) {
         url: stage.group.url(nodeid),
         path: '/commands/bank/payEach',
         token,
-        input: [1, 1].map((amount) => ({ account, amount })),
+        input: [{ account, amount: 1 }],
         headers: {
           'quorate-client': account,
           'quorate-sequence': `${sequence}`,
           'quorate-deadline': `${deadline}`,
         },
       })
-    equal([await pay('webSocket', 1, 1), await pay('http', 2, 1)], Array(2).fill([100, 200]))
-    equal([await pay('http', 1, 2), await pay('webSocket', 3, 2)], Array(2).fill([300, 400]))
+    equal([await pay('webSocket', 1, 1), await pay('http', 2, 1)], Array(2).fill([100]))
+    equal([await pay('http', 1, 2), await pay('webSocket', 3, 2)], Array(2).fill([200]))
     is(await pay('webSocket', 2, 1), 'command-expired unknown')
-    equal(await pay('webSocket', 2, 1, 'operator'), [500, 600])
+    equal(await pay('webSocket', 2, 1, 'operator'), [300])
   })
 
   for (const form of ['', 'Long'] as const) {

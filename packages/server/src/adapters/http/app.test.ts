@@ -131,7 +131,7 @@ test('the answer to a rejected command has the data and HTTP status of the rejec
   const refused = await group.node(1).app.inject({ method: 'POST', url: '/value', payload: { by: 1_001 } })
   equal(
     [refused.statusCode, refused.json().error],
-    [507, { code: 'too-high', message: 'The counter is full', most: 1_000 }],
+    [507, { code: 'too-high', message: 'The counter is full', most: 1_000, outcome: 'unapplied' }],
   )
 })
 

@@ -44,7 +44,7 @@ test('a deadline is a cluster time, and needs a key', async ({ group }) => {
   const { nowMs } = (await group.node(2).app.inject({ url: '/queries/admin/time', headers })).json().result
   const until = (deadline: unknown) =>
     add(group, 1, 0, { 'idempotency-key': 'c', 'quorate-deadline': deadline })
-  equal(await until(nowMs - 100_000), [410, 'command-expired', 'unknown'])
+  equal(await until(nowMs - 100_000), [410, 'command-expired', undefined])
   for (const deadline of ['soon', '', '1.5', nowMs + 2 * 86_400_000])
     equal(await until(deadline), [400, 'bad-request', undefined])
   for (const bad of [

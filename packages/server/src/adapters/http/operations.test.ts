@@ -97,6 +97,7 @@ test('plain JSON has the same types, and an answer can be sent again as it is', 
       code: 'not-found',
       message: "There is no note 'none'",
       data: { at: '1970-01-01T00:00:00.007Z' },
+      outcome: 'unapplied',
     },
   })
 })

@@ -18,7 +18,7 @@ import { checkOtherNodes } from './other-nodes.ts'
 
 const deadlineMs = 10_000
 
-const nodeids = z.array(z.number())
+const nodeids = z.array(z.int().positive())
 
 export const forceCommand = define.command({
   ...operatorCommand,

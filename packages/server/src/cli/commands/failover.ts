@@ -106,7 +106,7 @@ export class Failover implements AsyncDisposable {
     const failure = failureOf(response)
     if (failure === null) {
       const delegation = call.read(response)
-      if (response.node === this.#socket) this.#self = delegation.node
+      if (response.url === this.#socket.url) this.#self = delegation.node
       this.#use(delegation)
       // A response from another node is proof enough.
       if (response.url === this.#socket.url) await this.#probe(delegation)

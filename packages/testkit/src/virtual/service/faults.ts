@@ -4,7 +4,7 @@ import type { Service } from '@quorate/server'
 import type { VirtualProcess } from '../process.ts'
 import type { ServiceCluster } from './service-cluster.ts'
 
-export interface FaultContext {
+interface FaultContext {
   readonly cluster: ServiceCluster
   /** The node that the fault hits, if it hits one. */
   readonly nodeid: number
