@@ -107,7 +107,7 @@ const recoveryCommands = [
 ]
 
 test('the usual recovery commands harm neither Corosync nor the services', async () => {
-  await host(1).run('pcs cluster stop b; pcs cluster stop a; pcs cluster start a')
+  await host(1).run('pcs cluster stop b; pcs cluster stop a --force; pcs cluster start a')
   for (const name of ['quorate', 'notes']) await untilOutput(1, `${name} status`, /as node 1 sees it/)
   await untilOutput(1, 'pcs status nodes', /Online/)
   const readPids = (): Promise<string> =>
