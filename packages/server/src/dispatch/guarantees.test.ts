@@ -148,7 +148,7 @@ for (const [title, [first, next]] of Object.entries(deployments)) {
       })
     equal([await pay('webSocket', 1, 1), await pay('http', 2, 1)], Array(2).fill([100]))
     equal([await pay('http', 1, 2), await pay('webSocket', 3, 2)], Array(2).fill([200]))
-    is(await pay('webSocket', 2, 1), 'command-expired unknown')
+    is(await pay('webSocket', 2, 1), 'command-expired')
     equal(await pay('webSocket', 2, 1, 'operator'), [300])
   })
 
@@ -256,7 +256,7 @@ for (const [title, [first, next]] of Object.entries(deployments)) {
     const waiting = adapters.http(call)
     await untilPolls(1)
     for (const nodeid of [2, 3]) await stage.upgrade(nodeid)
-    is(await waiting, 'version-too-new')
+    is(await waiting, 'version-too-new unapplied')
     await expectVersion(2)
     is(await adapters.http(call), 'unauthorized')
     await waitUntil(() => !setUp.includes(1))
