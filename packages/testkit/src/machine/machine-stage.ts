@@ -27,6 +27,8 @@ export type StagedPrevious<M> = M extends AnyMachine
   ? {
       readonly state: StateOf<M>
       readonly submit: StagedCommands<M>
+      /** Returns the commands of this version. Their reducers get `caller` as `ctx.caller`. */
+      as(caller: Caller): StagedCommands<M>
       readonly previous: StagedPrevious<M['previous']>
     }
   : undefined
@@ -115,6 +117,7 @@ export class MachineStage<M extends AnyMachine> {
         return select()
       },
       submit: this.#commands(view, this.#nodeids[0] as number),
+      as: (caller: Caller) => this.#commands(view, this.#nodeids[0] as number, caller),
       previous: this.#stagePrevious(view),
     }
   }

@@ -26,7 +26,18 @@ test('quorate-simulate plays seeds until one fails, and prints the option that p
 test('--seed plays one seed', () => {
   const { status, stdout } = call(file('late-failure.test-support.ts'), '--seed', '3')
   is(status, 0)
-  match(stdout, /^Commands +\d+ completed, 0 of them rejected, .*\n(\w+ .*\n){3}1 of 1 seeds, .* all well\n$/)
+  match(
+    stdout,
+    /^Commands +\d+ completed, 0 of them rejected, .*\n(\w+ .*\n){3} +\d+ {2}of \d+ calls of add have succeeded\n1 of 1 seeds, .* all well\n$/,
+  )
+})
+
+test('a command must succeed in one of the seeds, and not in each', () => {
+  const play = (seeds: string) => call(file('late-success.test-support.ts'), '--seeds', seeds, '--jobs', '1')
+  is(play('3').status, 0)
+  const { status, stdout } = play('1')
+  is(status, 1)
+  match(stdout, "These commands have never succeeded: 'pass'")
 })
 
 test('--verbose prints how often each kind of event occurred', () => {

@@ -26,6 +26,7 @@ const names = [
   'plan',
   'beforeRun',
   'model',
+  'neverSucceeds',
 ]
 
 /** @throws {QuorateError} `BadOption`: an option is wrong, and the message says which */
@@ -34,13 +35,15 @@ export function checkOptions(machine: unknown, options: AnySimulateOptions): voi
   if (!isObject(options)) bad('options are missing; give at least a client')
   failOnProblem('simulate: ', unknownName(Object.keys(options), names, 'option '))
   for (const [name, least] of Object.entries(leastOf)) checkWhole(name, member(options, name) ?? least, least)
-  const { model, faults, plan, upgrade } = options
+  const { model, faults, plan, upgrade, neverSucceeds = [] } = options
   for (const name of ['disks', 'upgrade']) checkLike(name, member(options, name) ?? true, true)
   if (upgrade === true && machine.previous === undefined)
     bad('upgrade is true, but the machine has no previous')
   checkClients(machine, options, '', upgrade !== false)
   if (model !== undefined && typeof member(model, 'step') !== 'function')
     bad(`model must be an object with initial and step${got(model)}`)
+  if (!Array.isArray(neverSucceeds) || neverSucceeds.some((name) => typeof name !== 'string'))
+    bad(`neverSucceeds must be an array of command names${got(neverSucceeds)}`)
   if (plan !== undefined) checkPlan(plan)
   if (faults === undefined) return
   checkLike('faults', faults, denseFaults)

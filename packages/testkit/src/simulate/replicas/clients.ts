@@ -1,7 +1,7 @@
 // The clients of a user's machine. The user's function `client` decides what they submit and read. Their requests and
 // responses are recorded and checked.
 
-import { QuorateError, type Rejection } from '@quorate/core'
+import { type Caller, QuorateError, type Rejection } from '@quorate/core'
 import {
   type EntryBody,
   type Incarnation,
@@ -10,11 +10,13 @@ import {
   type Machine,
   MachineView,
   ReplicatedState,
+  withCaller,
 } from '@quorate/core/simulation'
 import { commandsOf } from '@quorate/core/tools'
 import { show } from '../../checker/explain.ts'
 import { type Model, type Operation, unknownOutput } from '../../checker/history.ts'
 import { violationInOrder } from '../../checker/known-order.ts'
+import type { CommandCounts } from '../command-counts.ts'
 import { Random } from '../world/random.ts'
 import { bad } from './check-options.ts'
 import type { Group, Workload } from './group.ts'
@@ -22,9 +24,9 @@ import type { Generation } from './invariants/generations.ts'
 import type { Outcome, Replica, Submitted } from './replica.ts'
 import { Violation } from './violation.ts'
 
-/** A command, or the name that the client gave to a read. */
+/** A command, with its caller if it has one, or the name that the client gave to a read. */
 export type SimulatedInput = (
-  | { readonly command: string; readonly input: unknown }
+  | { readonly command: string; readonly input: unknown; readonly caller?: Caller }
   | { readonly read: string }
 ) & {
   /** The version of the machine whose `client` asked. Left out if the machine has no `previous`. */
@@ -75,6 +77,8 @@ export interface SimulatedClient<State, Commands> {
   ): SimulatedResponse<Result<Commands[Name]>, State, Commands>
   /** Reads linearizably. `name` tells the model what was read. */
   read<Value>(name: string, select: (state: State) => Value): SimulatedResponse<Value, State, Commands>
+  /** Returns a client whose reducers get `caller` as `ctx.caller`. So do those of the client that `andThen` receives. */
+  as(caller: Caller): SimulatedClient<State, Commands>
 }
 
 export interface SimulatedReplica<State> {
@@ -127,6 +131,8 @@ type AnyResponse<Value> = SimulatedResponse<Value, unknown, AnyCommands>
 /** The user's functions for one version of the machine, with what the run keeps for them. */
 interface Version extends Pick<AnyClientOptions, 'client' | 'invariant'> {
   readonly view: MachineView
+  /** The path of this version's options, such as `previous.`. Empty for the newest version. */
+  readonly path: string
   /** For each node, the events since the last call of the invariant. */
   readonly events: Map<number, SimulatedEvent[]>
 }
@@ -135,10 +141,20 @@ interface Version extends Pick<AnyClientOptions, 'client' | 'invariant'> {
 function listClients(
   view: MachineView | undefined,
   options: (Pick<AnyClientOptions, 'client' | 'invariant'> & { readonly previous?: unknown }) | undefined,
+  path = '',
 ): Version[] {
   if (view === undefined || options === undefined) return []
-  const older = listClients(view.previous, options.previous as AnyClientOptions | undefined)
-  return [...older, { ...options, view, events: new Map() }]
+  const older = listClients(
+    view.previous,
+    options.previous as AnyClientOptions | undefined,
+    `${path}previous.`,
+  )
+  return [...older, { ...options, view, path, events: new Map() }]
+}
+
+/** The version whose functions ask, and the caller for which they do. */
+interface Asker extends Pick<Version, 'view' | 'path'> {
+  readonly caller?: Caller
 }
 
 type Invoked = Pick<Operation<SimulatedInput, unknown>, 'client' | 'input' | 'invokedAt'>
@@ -176,6 +192,7 @@ export class ClientsWorkload implements Workload {
   readonly #group: Group
   readonly #lastCommands: string[] | undefined
   readonly #commands: Command[] = []
+  readonly #counts: Record<string, { submitted: number; succeeded: number }> = Object.create(null)
   /** Completed reads, in the order of their responses. */
   readonly #reads: Placed[] = []
   /** For each node, the functions given to `andThen` whose responses have arrived. */
@@ -197,6 +214,11 @@ export class ClientsWorkload implements Workload {
     options.beforeRun?.()
   }
 
+  /** Each version has its own counts, so that the successes of one cannot hide the failures of another. */
+  get counts(): CommandCounts {
+    return this.#counts
+  }
+
   makeState(machine: Machine, nodeid: number): ReplicatedState {
     return new ObservedState(machine, (entry) => this.#entryApplied(nodeid, entry))
   }
@@ -207,7 +229,7 @@ export class ClientsWorkload implements Workload {
     this.#continuations.delete(replica.nodeid)
     for (const goOn of continuations) goOn(replica, random)
     const version = this.#findVersion(replica)
-    version.client(this.#makeClient(version.view, replica, random))
+    version.client(this.#makeClient(version, replica, random))
   }
 
   mayUpgrade(phase: 'faults' | 'calm'): boolean {
@@ -241,36 +263,36 @@ export class ClientsWorkload implements Workload {
     return this.#versions.find(({ view }) => view.machine.version >= running) as Version
   }
 
-  #makeClient(view: MachineView, replica: Replica, random: Random): AnyClient {
+  #makeClient(asker: Asker, replica: Replica, random: Random): AnyClient {
+    const { view } = asker
     const { nodeid, waiting } = replica
     return {
       nodeid,
       random,
       waiting,
+      as: (caller) => this.#makeClient({ ...asker, caller }, replica, random),
       submit: (name, ...[input]) => {
         if (!view.hasCommand(name))
           bad(
             `the machine has no command '${name}': define a reducer of that name, or let the client submit another`,
           )
-        return this.#await(view, nodeid, (onResponse) => this.#submit(view, replica, name, input, onResponse))
+        return this.#await(asker, nodeid, (onResponse) =>
+          this.#submit(asker, replica, name, input, onResponse),
+        )
       },
       read: (name, select) =>
-        this.#await(view, nodeid, (onResponse) => this.#read(view, replica, name, select, onResponse)),
+        this.#await(asker, nodeid, (onResponse) => this.#read(view, replica, name, select, onResponse)),
     }
   }
 
   /** A response arrives while a replica is in the middle of a step. So the client continues at its next turn. */
-  #await<Value>(
-    view: MachineView,
-    nodeid: number,
-    ask: (onResponse: OnResponse) => void,
-  ): AnyResponse<Value> {
+  #await<Value>(asker: Asker, nodeid: number, ask: (onResponse: OnResponse) => void): AnyResponse<Value> {
     const listeners: Parameters<AnyResponse<Value>['andThen']>[] = []
     ask((response) => {
       const continuations = this.#continuations.get(nodeid) ?? []
       this.#continuations.set(nodeid, continuations)
       continuations.push((replica, random) => {
-        const client = this.#makeClient(view, replica, random)
+        const client = this.#makeClient(asker, replica, random)
         for (const [onResult, onRejection] of listeners)
           if ('result' in response) onResult(response.result as Value, client)
           else onRejection?.(response.rejection, client)
@@ -347,12 +369,17 @@ export class ClientsWorkload implements Workload {
     this.#lastCommands.splice(0, this.#lastCommands.length - lastCommandsMax)
   }
 
-  #submit(view: MachineView, replica: Replica, name: string, input: unknown, onResponse: OnResponse): void {
+  #submit(asker: Asker, replica: Replica, name: string, input: unknown, onResponse: OnResponse): void {
+    const { view, path, caller } = asker
+    const count = this.#counts[path + name] ?? { submitted: 0, succeeded: 0 }
+    this.#counts[path + name] = count
+    count.submitted += 1
     const variants = this.#parse(view, replica, name, input)
     if (variants === undefined) return
-    const invoked = this.#invoke(view, replica, { command: name, input })
+    const invoked = this.#invoke(view, replica, { command: name, input, ...(caller && { caller }) })
     const { incarnation: origin } = replica.state.self
-    const submitted = replica.submit(name, variants, (outcome) => {
+    const submitted = replica.submit(...withCaller(name, variants, caller), (outcome) => {
+      if (outcome.type === 'result') count.succeeded += 1
       this.#respond(replica, command, outcome)
       if (isStored(outcome)) onResponse(outcome)
     })

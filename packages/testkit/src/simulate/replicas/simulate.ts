@@ -1,7 +1,8 @@
 import { QuorateError } from '@quorate/core'
 import type { Machine } from '@quorate/core/simulation'
-import type { CommandCounts } from '../command-counts.ts'
+import { addCounts, type CommandCounts, findFutileCommands } from '../command-counts.ts'
 import { type Plan, shrink } from '../run.ts'
+import { isWorker } from '../workers.ts'
 import type { FaultPlan } from '../world/faults.ts'
 import { checkOptions } from './check-options.ts'
 import { type AnyClientOptions, type ClientOptions, ClientsWorkload } from './clients.ts'
@@ -36,6 +37,11 @@ interface RunsOptions {
   readonly steps?: number
   /** Plan of a {@link SimulationFailure}. Only this run is played, and `seed` and `seeds` are ignored. */
   readonly plan?: Plan
+  /**
+   * Commands that need not succeed in any run. Any other command that was submitted must succeed at least once. Write
+   * `previous.NAME` for a command of `previous.client`.
+   */
+  readonly neverSucceeds?: readonly string[]
 }
 
 export interface SimulationResult {
@@ -43,6 +49,7 @@ export interface SimulationResult {
   readonly steps: number
   /** How often each kind of event occurred. */
   readonly events: Readonly<Record<string, number>>
+  /** How often each command was submitted, and how often its client received a result. */
   readonly commands: CommandCounts
   /** The option with this name. */
   readonly neverSucceeds: readonly string[]
@@ -86,6 +93,7 @@ const shrinkRunsMax = 300
  * @throws {QuorateError} `BadOption`: an option is wrong, and the message says which
  * @throws {SimulationFailure} a run has violated an invariant. The error has the seed, a shrunk plan, the end of its
  *   trace, and the last commands
+ * @throws {Error} a command was submitted, has not succeeded in any run, and is not listed in `neverSucceeds`
  */
 export function simulate<State, Commands, Previous = undefined>(
   machine: Machine<State, Commands> & { readonly previous: Previous },
@@ -93,10 +101,11 @@ export function simulate<State, Commands, Previous = undefined>(
 ): SimulationResult {
   const options = given as unknown as AnySimulateOptions
   checkOptions(machine, options)
-  const { plan } = options
+  const { plan, neverSucceeds = [] } = options
   const { seed = 1, seeds = 1 } = plan === undefined ? options : { seed: plan.seed }
   const events: Record<string, number> = {}
   let steps = 0
+  let counts: CommandCounts = {}
   let lastUpgrade: Played | undefined
   let hasSwitched = false
   for (let each = seed; each < seed + seeds; each++) {
@@ -109,11 +118,15 @@ export function simulate<State, Commands, Previous = undefined>(
       hasSwitched ||= played.version === machine.version
     }
     steps += played.steps
+    counts = addCounts(counts, played.counts)
     for (const [kind, times] of [...played.statistics.entries(), ...played.events.entries()])
       events[kind] = (events[kind] ?? 0) + times
   }
   if (lastUpgrade !== undefined && !hasSwitched) throw untestedUpgrade(machine, lastUpgrade)
-  return { seeds, steps, events, commands: {}, neverSucceeds: [] }
+  // A plan is only a part of a run. A worker plays one seed at a time, and its parent judges the sum.
+  const futile = plan === undefined && !isWorker() && findFutileCommands(counts, neverSucceeds)
+  if (futile) throw new Error(futile)
+  return { seeds, steps, events, commands: counts, neverSucceeds }
 }
 
 const isUpgrade = ({ previous }: Machine, { upgrade }: RunsOptions, seed: number): boolean =>
@@ -129,7 +142,7 @@ function playOnce(
   seed: number,
   plan: Plan | undefined,
   commands?: string[],
-): Played {
+): Played & { readonly counts: CommandCounts } {
   const { nodes, learners, steps, faults } = options
   const upgrade = isUpgrade(machine, options, seed)
   // Without disks, one or two voters would lose the state when one of them restarts with the new build.
@@ -143,18 +156,22 @@ function playOnce(
     standbys: 0,
     changes: false,
   } as const
+  let clients: ClientsWorkload | undefined
   const played = play({
     machine,
     seed,
     setting: drawSetting(seed, { nodes, learners, disks, steps, ...fixed }),
     plan,
-    workload: (group) => new ClientsWorkload(group, options, commands),
+    workload: (group) => {
+      clients = new ClientsWorkload(group, options, commands)
+      return clients
+    },
     traceLines: commands === undefined ? 0 : traceLines,
     faults,
   })
   // A wrong option is not a failure of this seed.
   if (played.error instanceof QuorateError && played.error.code === 'BadOption') throw played.error
-  return upgrade ? explainMissingSwitch(machine, played) : played
+  return { ...(upgrade ? explainMissingSwitch(machine, played) : played), counts: clients?.counts ?? {} }
 }
 
 function untestedUpgrade(machine: Machine, played: Played): SimulationFailure {
