@@ -11,7 +11,7 @@ import { equal, is, match, ok } from 'uvu/assert'
 import { root } from '../../scripts/root.ts'
 import { temporaryFolder } from '../../scripts/temporary-folder.ts'
 import { run } from '../../scripts/tools.ts'
-import { cluster, host, hostSuite, installCluster, until } from '../deploy/hosts/set-up.ts'
+import { cluster, host, hostSuite, installCluster } from '../deploy/hosts/set-up.ts'
 import { home } from '../support/deploy/host.ts'
 import { waitUntil } from '../support/wait-until.ts'
 
@@ -95,7 +95,7 @@ test('each step works, from a clone to three hosts', async () => {
 })
 
 const untilActive = (id: number): Promise<void> =>
-  until('the node', async () => (await host(id).exec('systemctl is-active tickets')).code === 0)
+  waitUntil(async () => (await host(id).exec('systemctl is-active tickets')).code === 0, 'the node')
 
 /** Holds one seat after the other, until its input ends. A command that is applied twice fails as `taken`. */
 const load = `
@@ -145,8 +145,9 @@ test('the node runs as its own user in a sandbox, and talks to the others on a f
   match(await host(2).run(process), /^tickets\nCapBnd:\t0+\nNoNewPrivs:\t1\n$/)
   is(await host(2).run("stat -c '%U %a' /var/lib/tickets"), 'tickets 700\n')
   match(await host(2).run('cat /proc/net/tcp'), `:${(18_080).toString(16).toUpperCase()} `)
-  await until('no problem', async () =>
-    /^All nodes are ready\. /.test((await host(2).exec('tickets status')).stdout),
+  await waitUntil(
+    async () => /^All nodes are ready\. /.test((await host(2).exec('tickets status')).stdout),
+    'no problem',
   )
 })
 

@@ -5,7 +5,8 @@ import { equal, is, match } from 'uvu/assert'
 import { root } from '../../../scripts/root.ts'
 import { buildFromSources } from '../../support/deploy/build.ts'
 import { home } from '../../support/deploy/host.ts'
-import { host, hostSuite, installCluster, until, untilReady } from './set-up.ts'
+import { waitUntil } from '../../support/wait-until.ts'
+import { host, hostSuite, installCluster, untilReady } from './set-up.ts'
 
 const test = hostSuite('bursts')
 const ids = [1, 2, 3]
@@ -61,7 +62,7 @@ test('transactions that copy large values restart no node', async () => {
   // Five values are the most that the limit admits.
   match(await copy(keys.slice(0, 5), 5), '"revision"')
   for (const id of ids)
-    await until('a write', async () => (await host(id).exec('quorate kv put burst/end 1')).code === 0)
+    await waitUntil(async () => (await host(id).exec('quorate kv put burst/end 1')).code === 0, 'a write')
   equal(await listStarts('quorate'), before)
 })
 
@@ -77,8 +78,9 @@ async function startCostly(): Promise<void> {
 async function untilDone(count: number): Promise<void> {
   const query = 'curl -s --unix-socket /run/costly/operator -X POST http://localhost/queries/done'
   for (const id of ids)
-    await until(`${count} commands`, async () =>
-      (await host(id).exec(query)).stdout.includes(`"result":${count}}`),
+    await waitUntil(
+      async () => (await host(id).exec(query)).stdout.includes(`"result":${count}}`),
+      `${count} commands`,
     )
 }
 
@@ -94,10 +96,10 @@ test("1,000 commands of 25 ms restart no node of a user's service, which respond
     .finally(() => {
       isDone = true
     })
-  const probing = until('the end of the burst', async () => {
+  const probing = waitUntil(async () => {
     for (const id of ids) match(await probe(id), 'ready')
     return isDone
-  })
+  }, 'the end of the burst')
   await Promise.all([burst, probing])
   equal(await listStarts('costly'), before)
 })
@@ -106,7 +108,7 @@ test('their replay may take longer than the start timeout, and probes get its pr
   await onAll(`systemctl stop costly; sed -i '/^WatchdogSec=/a TimeoutStartSec=20s' /etc/systemd/system/costly.service
     systemctl daemon-reload`)
   await onAll('systemctl start --no-block costly')
-  await until('the progress', async () => /replaying its log/.test(await probe(1)))
+  await waitUntil(async () => /replaying its log/.test(await probe(1)), 'the progress')
   await untilDone(1000)
   for (const starts of await listStarts('costly')) match(starts, 'NRestarts=0')
 })
@@ -115,10 +117,10 @@ test('the journal names a slow reducer, and one that hangs still trips the watch
   const isLogged = (text: string) => async (): Promise<boolean> =>
     (await onAll('journalctl -u costly')).every((journal) => journal.includes(text))
   await post('costly', '/commands/work', 1500)
-  await until('the warning', isLogged("The reducer 'work' has blocked"))
+  await waitUntil(isLogged("The reducer 'work' has blocked"), 'the warning')
   is(await isLogged('Watchdog timeout')(), false)
   await host(1).exec('curl -m 5 --unix-socket /run/costly/operator --json 1e9 http://localhost/commands/work')
-  await until('the watchdog', isLogged('Watchdog timeout'))
+  await waitUntil(isLogged('Watchdog timeout'), 'the watchdog')
 })
 
 test.run()

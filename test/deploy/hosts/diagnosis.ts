@@ -2,7 +2,8 @@
 
 import type { Status } from '@quorate/client'
 import { is, match, not, ok } from 'uvu/assert'
-import { cluster, freshCluster, healthOf, host, hostSuite, until, untilReady } from './set-up.ts'
+import { waitUntil } from '../../support/wait-until.ts'
+import { cluster, freshCluster, healthOf, host, hostSuite, untilReady } from './set-up.ts'
 
 const test = hostSuite('diagnosis')
 
@@ -21,7 +22,7 @@ test('`doctor` and `status` say that the service is stopped, or why it keeps fai
   await host(2).run(
     'echo QUORATE_TLS_CERT=/nowhere >>/etc/default/quorate; systemctl start --no-block quorate',
   )
-  await until('the cause', () => diagnose(/keeps failing on this host: --tls-cert and --tls-key/))
+  await waitUntil(() => diagnose(/keeps failing on this host: --tls-cert and --tls-key/), 'the cause')
   await host(2).run("sed -i '$d' /etc/default/quorate; systemctl restart quorate")
   await untilReady()
   await host(2).run('quorate doctor')
@@ -33,9 +34,9 @@ test('an isolated node shows the others as unknown, and `force` stops because th
   const rule = (verb: string) =>
     cluster.node(1).exec('ip', ['rule', verb, 'ipproto', 'udp', 'blackhole'], { cwd: '/' })
   is((await rule('add')).stderr, '')
-  await until(
-    'an isolated node',
+  await waitUntil(
     async () => (await healthOf(1)) === 'no-quorum' && (await healthOf(2)) === 'ok',
+    'an isolated node',
   )
   match((await host(1).exec('quorate status')).stdout, /^2 +unknown/m)
   const urls = [1, 2, 3].map((id) => `--url https://10.0.0.${id}:8090`).join(' ')
@@ -47,8 +48,9 @@ test('an isolated node shows the others as unknown, and `force` stops because th
   match((await host(1).exec(force)).stderr, /is part of a majority/)
   // After a restart, the node has no reports with the URLs of the others.
   await host(1).run('systemctl kill --signal=KILL quorate')
-  await until('the same refusal', async () =>
-    /is part of a majority/.test((await host(1).exec(force)).stderr),
+  await waitUntil(
+    async () => /is part of a majority/.test((await host(1).exec(force)).stderr),
+    'the same refusal',
   )
   await rule('del')
   await untilReady()

@@ -1,6 +1,7 @@
 // Changes of Corosync, and hosts that hang or die. Continues with the hosts of backups.ts.
 
 import { is } from 'uvu/assert'
+import { waitUntil } from '../../support/wait-until.ts'
 import {
   addSecondAddress,
   cluster,
@@ -13,7 +14,6 @@ import {
   replace,
   runCase,
   runPage,
-  until,
   untilSecure,
 } from './set-up.ts'
 
@@ -28,7 +28,7 @@ test('cluster.md changes keys, ciphers and links of the running cluster', async 
 test('systemd restarts a service that hangs, which then catches up', async () => {
   const before = await pidOf(2)
   await host(2).run(`kill -STOP ${before}`)
-  await until('another process', async () => !['0', before].includes(await pidOf(2)))
+  await waitUntil(async () => !['0', before].includes(await pidOf(2)), 'another process')
   await host(2).run('systemctl start quorate')
   is(await greeting(2), 'hello')
 })
@@ -37,11 +37,15 @@ test('a service whose corosync is down keeps trying, and joins when corosync is 
   await host(2).run('systemctl stop quorate corosync; systemctl mask --runtime corosync')
   is((await host(2).exec('systemctl start quorate')).code, 1)
   // systemd gives up after 5 starts by default.
-  await until('more starts', async () =>
-    /NRestarts=([6-9]|..)/.test(await host(2).run('systemctl show --property=NRestarts quorate')),
+  await waitUntil(
+    async () => /NRestarts=([6-9]|..)/.test(await host(2).run('systemctl show --property=NRestarts quorate')),
+    'more starts',
   )
   await host(2).run('systemctl unmask --runtime corosync; systemctl start corosync')
-  await until('a running service', async () => (await host(2).exec('systemctl is-active quorate')).code === 0)
+  await waitUntil(
+    async () => (await host(2).exec('systemctl is-active quorate')).code === 0,
+    'a running service',
+  )
   is(await greeting(2), 'hello')
 })
 
@@ -49,10 +53,10 @@ test('/healthz fails with `no-response` until corosync has excluded a dead host,
   await host(3).powerOff()
   const put = host(2).exec('quorate kv put app/meanwhile 1')
   const seen: string[] = []
-  await until('host 1 is healthy without host 3', async () => {
+  await waitUntil(async () => {
     seen.push(await healthOf(1))
     return seen.length > 1 && seen.at(-1) === 'ok'
-  })
+  }, 'host 1 is healthy without host 3')
   // On a busy host, corosync may have excluded host 3 before the first check, which may then meet the handshake.
   if (seen[0] !== 'ok' && seen[0] !== 'no-quorum') is(seen[0], 'no-response')
   is((await put).code, 0, (await put).stderr)
@@ -68,14 +72,14 @@ test('a node that restarts without a majority offers TLS again', async () => {
   await Promise.all([host(2).powerOff(), host(3).powerOff()])
   const before = await pidOf(1)
   await host(1).run(`kill -KILL ${before}`)
-  await until('another process', async () => !['0', before].includes(await pidOf(1)))
+  await waitUntil(async () => !['0', before].includes(await pidOf(1)), 'another process')
   await untilSecure(1)
 })
 
 test('after two hosts are lost for good, the operator forces the third one to continue', async () => {
-  await until('host 1 reports that it has no quorum', async () => (await healthOf(1)) === 'no-quorum')
+  await waitUntil(async () => (await healthOf(1)) === 'no-quorum', 'host 1 reports that it has no quorum')
   await runCase('force')
-  await until('healthy', async () => (await healthOf(1)) === 'ok')
+  await waitUntil(async () => (await healthOf(1)) === 'ok', 'healthy')
   is(await greeting(1), 'hello')
 })
 
@@ -88,8 +92,11 @@ test("only the service's user and root can force the group", async () => {
 
 test('hosts that replace the lost ones become voters', async () => {
   await Promise.all([2, 3].map(replace))
-  await until('three voters', async () => (await roles()) === 'voter voter voter')
-  await until('the data', async () => (await host(3).exec('quorate kv get app/greeting')).stdout === 'hello')
+  await waitUntil(async () => (await roles()) === 'voter voter voter', 'three voters')
+  await waitUntil(
+    async () => (await host(3).exec('quorate kv get app/greeting')).stdout === 'hello',
+    'the data',
+  )
 })
 
 /** Returns the roles of all nodes, in order. */

@@ -1,8 +1,9 @@
 // The package and a user's service as guests on two hosts that pcs manages.
 
 import { equal, is, match, not } from 'uvu/assert'
+import { waitUntil } from '../../support/wait-until.ts'
 import { checkFails, copyNotes, notesSettings, untilNotesReady, untilOutput } from './notes.ts'
-import { bootPcsCluster, cluster, host, hostSuite, hosts, runCase, until, untilReady } from './set-up.ts'
+import { bootPcsCluster, cluster, host, hostSuite, hosts, runCase, untilReady } from './set-up.ts'
 
 const test = hostSuite('guest')
 
@@ -74,7 +75,7 @@ test("after Pacemaker's fencing, each service continues on the survivor", async 
   for (const name of ['quorate', 'notes']) await untilOutput(1, `${name} status`, /fenced/)
   await host(1).run('pcs stonith confirm b --force')
   for (const command of ['quorate kv put app/greeting hello', 'notes call add'])
-    await until(command, async () => (await host(1).exec(command)).code === 0)
+    await waitUntil(async () => (await host(1).exec(command)).code === 0, command)
   await cluster.heal()
   await host(2).run('pcs cluster start --wait=300')
   await untilReady()

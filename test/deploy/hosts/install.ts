@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { equal, is, match, ok, throws } from 'uvu/assert'
 import { root } from '../../../scripts/root.ts'
 import { readBlocks } from '../../support/deploy/page-blocks.ts'
+import { waitUntil } from '../../support/wait-until.ts'
 import { attackService } from './attacks.ts'
 import {
   deployPage,
@@ -19,7 +20,6 @@ import {
   readJoinCommand,
   runCase,
   runPage,
-  until,
   untilReady,
 } from './set-up.ts'
 
@@ -94,12 +94,12 @@ test('an upgrade lets a running job finish, and the time for that can be raised'
   await host(1).run('quorate job add slow --nodes every --when-lost fail -- sleep 15')
   await host(1).run('quorate job run slow')
   const runs = (): Promise<string[]> => listRuns('slow')
-  await until('three runs', async () => `${await runs()}` === 'running,running,running')
+  await waitUntil(async () => `${await runs()}` === 'running,running,running', 'three runs')
   await Promise.all([
     host(3).run('apt install --reinstall ./quorate_0.2.0_amd64.deb'),
     runCase('drain-timeout'),
   ])
-  await until('ended runs', async () => !(await runs()).includes('running'))
+  await waitUntil(async () => !(await runs()).includes('running'), 'ended runs')
   equal(await runs(), ['succeeded', 'succeeded', 'succeeded'])
   match(await host(2).run('systemctl show quorate'), /^TimeoutStopUSec=10min 20s$/m)
   await untilReady()

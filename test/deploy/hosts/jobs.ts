@@ -1,7 +1,8 @@
 // The commands of jobs under the privileged process. Continues with the hosts of security.ts.
 
 import { is, match } from 'uvu/assert'
-import { countProcesses, host, hostSuite, hosts, pidOf, putJob, runJob, until } from './set-up.ts'
+import { waitUntil } from '../../support/wait-until.ts'
+import { countProcesses, host, hostSuite, hosts, pidOf, putJob, runJob } from './set-up.ts'
 
 const test = hostSuite('jobs')
 
@@ -40,7 +41,7 @@ test('a run ends with all of its processes', async () => {
     `${leave}; env -i setsid sleep 7001 &`,
   ]) {
     match((await runJob(command, { lock: 'db', timeout: '3s' }))[1], /longer than its timeout/)
-    await until('no process of the run', async () => (await countProcesses('sleep', '7001')) === 0)
+    await waitUntil(async () => (await countProcesses('sleep', '7001')) === 0, 'no process of the run')
   }
 })
 
@@ -53,7 +54,7 @@ async function startHiddenJob(): Promise<void> {
 }
 
 const untilHidden = (count: number): Promise<void> =>
-  until(`${count} hidden commands`, async () => (await countProcesses('sleep', '7002')) === count)
+  waitUntil(async () => (await countProcesses('sleep', '7002')) === count, `${count} hidden commands`)
 
 test('commands end with the service and with the privileged process, and none run while that is down', async () => {
   await startHiddenJob()
@@ -65,10 +66,10 @@ test('commands end with the service and with the privileged process, and none ru
     kill -KILL $(systemctl show --property=MainPID --value 'quorate-privileged@*')`)
   await untilHidden(1)
   const untilHosts = (names: string): Promise<void> =>
-    until(`commands on ${names}`, async () => {
+    waitUntil(async () => {
       const [, output] = await runJob('hostname', { nodes: 'every' })
       return `${output.match(/^[abc]$/gm)?.sort()}` === names
-    })
+    }, `commands on ${names}`)
   await untilHosts('a,b')
   match(await host(3).run('journalctl --unit=quorate'), /runs no commands until/)
   await host(3).run('systemctl start quorate-privileged.socket')

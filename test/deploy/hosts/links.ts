@@ -3,6 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Status } from '@quorate/client'
 import { equal, is, match, ok } from 'uvu/assert'
+import { waitUntil } from '../../support/wait-until.ts'
 import {
   addSecondAddress,
   bootFresh,
@@ -12,7 +13,6 @@ import {
   hosts,
   installCluster,
   installPcs,
-  until,
   untilReady,
 } from './set-up.ts'
 
@@ -24,11 +24,11 @@ const readStatus = async (id: number): Promise<Status> =>
 /** Waits until the first line of `status` has this code, and returns the line. */
 async function untilStanding(id: number, code: string): Promise<string> {
   let line = ''
-  await until(`${code} on host ${id}`, async () => {
+  await waitUntil(async () => {
     const { standing } = await readStatus(id)
     line = standing.message
     return standing.code === code
-  }).catch((error: Error) => {
+  }, `${code} on host ${id}`).catch((error: Error) => {
     throw new Error(`${error.message}. It says: ${line}`)
   })
   return line
@@ -75,13 +75,14 @@ test('`lock run` keeps its lock through a second link, if the first is dead and 
     )
   }
   await host(1).run('corosync-cfgtool -R')
-  await until('the second link', async () =>
-    /^ok +links .*\(4\)/m.test((await host(1).exec('quorate doctor')).stdout),
+  await waitUntil(
+    async () => /^ok +links .*\(4\)/m.test((await host(1).exec('quorate doctor')).stdout),
+    'the second link',
   )
   const locked = host(1).exec(
     "quorate lock run db -- sh -c 'touch started; until [ -e done ]; do sleep 0.2; done'",
   )
-  await until('the command', async () => (await host(1).exec('test -e started')).code === 0)
+  await waitUntil(async () => (await host(1).exec('test -e started')).code === 0, 'the command')
   // Only the addresses of link 0 are blocked.
   await cluster.partition([])
   await host(1).run('systemctl stop quorate')
@@ -95,7 +96,7 @@ test('`lock run` keeps its lock through a second link, if the first is dead and 
 test('a dead link is a problem in `status`, the metrics and `doctor`, until it works again', async () => {
   const listDown = async (): Promise<string[]> =>
     (await readStatus(1)).problems.filter(({ code }) => code === 'link-down').map(({ message }) => message)
-  await until('a problem of each node', async () => (await listDown()).length === 3)
+  await waitUntil(async () => (await listDown()).length === 3, 'a problem of each node')
   match(`${await listDown()}`, /^Node 1: .*link 0 to node 2, link 0 to node 3,Node 2: /)
   const metrics = await host(1).run('curl -s http://127.0.0.1:8090/metrics')
   match(metrics, 'quorate_link_up{peer="2",link="0"} 0\n')

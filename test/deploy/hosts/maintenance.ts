@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Status } from '@quorate/client'
 import { equal, is, match, not } from 'uvu/assert'
 import { home } from '../../support/deploy/host.ts'
+import { waitUntil } from '../../support/wait-until.ts'
 import {
   countProcesses,
   freshCluster,
@@ -14,7 +15,6 @@ import {
   pidOf,
   runJob,
   startJob,
-  until,
   untilLeft,
   untilReady,
 } from './set-up.ts'
@@ -36,11 +36,11 @@ test("root's long-running commands continue while the service of their host is s
     quorate kv follow conf/ --to conf & quorate kv watch conf/ >keys & quorate lock watch small >locks &
     quorate lock elect boss a >leader & quorate events --follow >events &
     ${untilDone.replace('env >started; ', '')}; kill $(jobs -p)`)
-  await until(
-    'six delegations',
+  await waitUntil(
     async () => (await host(2).run('quorate token ls')).match(/^operator\./gm)?.length === 6,
+    'six delegations',
   )
-  await until('the command', () => exists(1, 'started'))
+  await waitUntil(() => exists(1, 'started'), 'the command')
   match(await host(2).run('quorate token ls'), /^operator\.\w+ .*client .*big/m)
   not.match(await host(1).run('cat started'), /quorate_[0-9a-f]{40}/)
   await host(1).run('systemctl stop quorate')
@@ -49,13 +49,13 @@ test("root's long-running commands continue while the service of their host is s
   await host(2).run('quorate kv put conf/size 2; quorate lock run small -- sleep 2')
   const seen =
     'grep -qx 2 conf/size && grep -q "size.*2" keys && grep -q small locks && grep -qi "node 1" events'
-  await until('the changes', async () => (await host(1).exec(seen)).code === 0)
+  await waitUntil(async () => (await host(1).exec(seen)).code === 0, 'the changes')
   match(await host(2).run('quorate lock ls'), /big: held.*boss: held/s)
   await host(1).run('touch done')
   equal([(await locked).code, (await watchers).code], [0, 0], (await locked).stderr)
-  await until(
-    'revoked delegations',
+  await waitUntil(
     async () => !(await host(2).run('quorate token ls')).includes('operator.'),
+    'revoked delegations',
   )
   await host(1).run('rm started done; systemctl start quorate')
 })
@@ -68,7 +68,7 @@ test('commands read their token file again when the old token is revoked', async
   const connection = '--url https://10.0.0.2:8090 --ca ca.pem --token-file rotated.token'
   const locked = host(1).exec(`quorate kv follow conf/ --to copy ${connection} &
     quorate lock run big ${connection} -- ${untilDone}; kill $!`)
-  await until('the commands', async () => (await exists(1, 'started')) && exists(1, 'copy/size'))
+  await waitUntil(async () => (await exists(1, 'started')) && exists(1, 'copy/size'), 'the commands')
   await host(1).run(`${create}; quorate token revoke rotated --id ${id}; quorate kv put conf/size 3`)
   await sleep(JSON.parse(await host(1).run('quorate status --json')).leaseMs + 2_000)
   is(await host(1).run('cat copy/size; touch done'), '3')
@@ -78,13 +78,13 @@ test('commands read their token file again when the old token is revoked', async
 
 test('a job can drain its own node and reinstall the package, which restarts the service afterwards', async () => {
   await host(2).run('echo root >>/etc/quorate/job-users')
-  await until('the user root', async () => (await runJob('true', { user: 'root' }))[0] === 0)
+  await waitUntil(async () => (await runJob('true', { user: 'root' }))[0] === 0, 'the user root')
   const before = await pidOf(2)
   const command = `quorate node drain && apt-get install --reinstall ${home}/quorate_0.1.0_amd64.deb && quorate node resume`
   const [code, output] = await runJob(command, { user: 'root', whenLost: 'fail' })
   is(code, 0, output)
   match(await host(2).run('dpkg-query --status quorate'), /^Status: install ok installed$/m)
-  await until('a restart', async () => !['0', before].includes(await pidOf(2)))
+  await waitUntil(async () => !['0', before].includes(await pidOf(2)), 'a restart')
   await untilReady()
 })
 

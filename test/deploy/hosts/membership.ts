@@ -2,7 +2,8 @@
 
 import type { Status } from '@quorate/client'
 import { is, match } from 'uvu/assert'
-import { boot, cluster, greeting, host, hostSuite, invite, runCase, until, untilLeft } from './set-up.ts'
+import { waitUntil } from '../../support/wait-until.ts'
+import { boot, cluster, greeting, host, hostSuite, invite, runCase, untilLeft } from './set-up.ts'
 
 const test = hostSuite('membership')
 
@@ -23,7 +24,7 @@ async function untilLists(
   at: number = 1,
 ): Promise<void> {
   const expected = `${voters}: ${Array(count).fill(listed).join(' ')}`
-  await until(expected, async () => (await readLists(at)) === expected)
+  await waitUntil(async () => (await readLists(at)) === expected, expected)
 }
 
 test('an additional host finds its address in both networks, and becomes a voter', async () => {
@@ -74,7 +75,7 @@ test('a host that was cut off during a change fetches the node list, and a host 
   await untilLeft(4)
   await host(4).run(await invite(1))
   await cluster.heal()
-  await until('host 3 with the new node', async () => /^(1,3,\d,8):( \1){4}$/.test(await readLists(3)))
+  await waitUntil(async () => /^(1,3,\d,8):( \1){4}$/.test(await readLists(3)), 'host 3 with the new node')
   await host(1).run('quorate cluster remove d')
 })
 

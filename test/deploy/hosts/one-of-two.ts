@@ -2,24 +2,25 @@
 // that of docs/pacemaker.md, until both hosts vote again.
 
 import { is, match, not } from 'uvu/assert'
-import { host, hostSuite, hosts, runCase, startPcsPair, until, untilReady } from './set-up.ts'
+import { waitUntil } from '../../support/wait-until.ts'
+import { host, hostSuite, hosts, runCase, startPcsPair, untilReady } from './set-up.ts'
 
 const test = hostSuite('one of two hosts')
 
 /** Waits until the status of a host says this, and returns it. */
 async function untilStatus(id: number, expected: RegExp): Promise<string> {
   let printed = ''
-  await until(`${expected} on host ${id}`, async () => {
+  await waitUntil(async () => {
     printed = (await host(id).exec('quorate status')).stdout
     return expected.test(printed)
-  }).catch((error: Error) => {
+  }, `${expected} on host ${id}`).catch((error: Error) => {
     throw new Error(`${error.message}; the status is ${printed}`)
   })
   return printed
 }
 
 const write = (id: number, value: string): Promise<void> =>
-  until('a write', async () => (await host(id).exec(`quorate kv put last ${value}`)).code === 0)
+  waitUntil(async () => (await host(id).exec(`quorate kv put last ${value}`)).code === 0, 'a write')
 
 const journal = (id: number): Promise<string> => host(id).run('journalctl --sync; journalctl -u quorate')
 
@@ -57,13 +58,16 @@ test('the host with all data returns alone, and advises `pcs quorum unblock`, wh
   match(status, '`pcs quorum unblock`')
   not.match(status, 'quorate force')
   match((await host(1).exec('quorate doctor')).stdout, 'pcs quorum unblock')
-  await until('the advice in the log', async () => (await journal(1)).includes('pcs quorum unblock'))
+  await waitUntil(async () => (await journal(1)).includes('pcs quorum unblock'), 'the advice in the log')
   const { code, stderr } = await host(1).exec('quorate fenced b')
   is(code, 1)
   match(stderr, /does not let the group continue.*pcs quorum unblock/)
   // An alert is no mistake of an operator.
   match(await host(1).run('quorate fenced 2 --at $(date +%s) 2>&1'), 'pcs quorum unblock')
-  await until('Pacemaker', async () => (await host(1).exec('crmadmin --dc_lookup --timeout 2s')).code === 0)
+  await waitUntil(
+    async () => (await host(1).exec('crmadmin --dc_lookup --timeout 2s')).code === 0,
+    'Pacemaker',
+  )
   // Without a terminal, pcs cannot ask for its confirmation.
   await host(1).run('pcs quorum unblock --force')
   await untilStatus(1, /^1 +ready/m)

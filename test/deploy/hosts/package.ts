@@ -1,7 +1,8 @@
 // Removing and installing the package. Continues with the hosts of membership.ts.
 
 import { is, match } from 'uvu/assert'
-import { host, hostSuite, replace, runCase, runJob, until } from './set-up.ts'
+import { waitUntil } from '../../support/wait-until.ts'
+import { host, hostSuite, replace, runCase, runJob } from './set-up.ts'
 
 const test = hostSuite('package')
 
@@ -25,7 +26,7 @@ test('deploy.md lets jobs run as other users, also on a host that replaces a dea
   await replace(3)
   const runsAsBackup = async (): Promise<boolean> =>
     /^c backup$/m.test((await runJob('echo $(hostname) $(id -un)', { user: 'backup', nodes: 'every' }))[1])
-  await until('a command of backup on the new host', runsAsBackup)
+  await waitUntil(runsAsBackup, 'a command of backup on the new host')
 })
 
 test.run()

@@ -2,6 +2,7 @@
 
 import type { Status } from '@quorate/client'
 import { equal, is, match, not } from 'uvu/assert'
+import { waitUntil } from '../../support/wait-until.ts'
 import {
   boot,
   bootPcsCluster,
@@ -14,7 +15,6 @@ import {
   installPcs,
   runBlocks,
   runCase,
-  until,
   untilReady,
 } from './set-up.ts'
 
@@ -41,13 +41,13 @@ test('on the first host of a running cluster, the installation names the missing
 test('with the default policy, `status` and `doctor` say that two hosts survive no failure', async () => {
   await install(2)
   await host(1).run('quorate kv put app/greeting hello')
-  await until('the problem', async () => /survives no failure.*restore/s.test(await status(1)))
+  await waitUntil(async () => /survives no failure.*restore/s.test(await status(1)), 'the problem')
   match(await doctor(1), /^warning +quorum .*survives no failure/m)
 })
 
 test('a policy that is set too late stops the service with advice, and a restore changes it', async () => {
   await host(2).exec('echo QUORATE_POLICY=votequorum >>/etc/default/quorate; systemctl restart quorate')
-  await until('the cause', async () => /keeps failing.*restore a backup/.test(await doctor(2)))
+  await waitUntil(async () => /keeps failing.*restore a backup/.test(await doctor(2)), 'the cause')
   await runBlocks(
     caseOf('change-policy').map((block) => ({
       ...block,
@@ -71,7 +71,7 @@ test('a third host with another policy is told to change its own, and the others
   await installPcs([3])
   await runCase('third-host')
   for (const id of [1, 3]) {
-    await until('the obstacle', async () => /another policy/.test(await status(id)))
+    await waitUntil(async () => /another policy/.test(await status(id)), 'the obstacle')
     const text = await status(id)
     match(text, /Keep the data of nodes 1, 2/)
     not.match(text, /empty|away/)
@@ -86,7 +86,7 @@ test('pacemaker.md leads to three voters, which have all data, and survive the l
   await untilReady()
   is(await readVoters(), '1,2,3 by majority')
   await host(1).powerOff()
-  await until('a majority', async () => (await healthOf(3)) === 'ok')
+  await waitUntil(async () => (await healthOf(3)) === 'ok', 'a majority')
   is(await greeting(3), 'last')
   await host(3).run('quorate kv put app/greeting hello')
 })

@@ -2,7 +2,8 @@
 
 import { is, match, not } from 'uvu/assert'
 import { home } from '../../support/deploy/host.ts'
-import { cluster, freshCluster, healthOf, host, hostSuite, hosts, until, untilReady } from './set-up.ts'
+import { waitUntil } from '../../support/wait-until.ts'
+import { cluster, freshCluster, healthOf, host, hostSuite, hosts, untilReady } from './set-up.ts'
 
 const test = hostSuite('private CA')
 
@@ -18,7 +19,7 @@ async function forceAlone(): Promise<string> {
   const rule = (verb: string) =>
     cluster.node(1).exec('ip', ['rule', verb, 'ipproto', 'udp', 'blackhole'], { cwd: '/' })
   await rule('add')
-  await until('a partition', async () => `${await healthOf(1)} ${await healthOf(2)}` === 'no-quorum ok')
+  await waitUntil(async () => `${await healthOf(1)} ${await healthOf(2)}` === 'no-quorum ok', 'a partition')
   const { code, stderr } = await host(1).exec(`quorate force --missing ${voters.nodeids.slice(1)} --voters 1`)
   await rule('del')
   is(code, 1)

@@ -7,6 +7,7 @@ import { equal, is, match, ok } from 'uvu/assert'
 import { temporaryFolder } from '../../../scripts/temporary-folder.ts'
 import { run } from '../../../scripts/tools.ts'
 import { home } from '../../support/deploy/host.ts'
+import { waitUntil } from '../../support/wait-until.ts'
 import {
   bootFresh,
   cluster,
@@ -17,7 +18,6 @@ import {
   hosts,
   invite,
   runCase,
-  until,
   untilLeft,
   untilReady,
 } from './set-up.ts'
@@ -48,7 +48,7 @@ test('a host with a dedicated disk joins, and says what it waits for while UDP i
     cluster.node(3).exec('ip', ['rule', verb, 'ipproto', 'udp', 'blackhole'], { cwd: '/' })
   await rule('add')
   const joined = host(3).exec(`${await invite(1)} --address 10.0.0.3 2>join.log`)
-  await until('a hint', async () => /Allow port 5405/.test((await host(3).exec('cat join.log')).stdout))
+  await waitUntil(async () => /Allow port 5405/.test((await host(3).exec('cat join.log')).stdout), 'a hint')
   await rule('del')
   is((await joined).code, 0, await host(3).run('cat join.log'))
   is(await greeting(3), 'hello')
@@ -58,8 +58,9 @@ test('`doctor` and `status` name a full disk', async () => {
   await host(3).exec('cat /dev/zero >/var/lib/quorate/filler')
   // The log has preallocated two segments of 4 MiB.
   await host(1).run('for _ in $(seq 20); do head -c 700000 /dev/urandom | quorate kv put filler; done')
-  await until('the cause', async () =>
-    /keeps failing.*full/.test((await host(3).exec('quorate status')).stderr),
+  await waitUntil(
+    async () => /keeps failing.*full/.test((await host(3).exec('quorate status')).stderr),
+    'the cause',
   )
   match((await host(3).exec('quorate doctor')).stdout, /^FAILED +disk .*is full/m)
   await host(3).run('rm /var/lib/quorate/filler; systemctl restart quorate')
@@ -88,7 +89,7 @@ test('`doctor` names a changed address, and cluster.md brings the host back', as
     (await host(3).exec('quorate doctor')).stdout,
     /^FAILED +configuration .*does not have .* It has 10\.0\.0\.13/m,
   )
-  await until('a silent node', async () => /silent/.test((await host(1).exec('quorate status')).stdout))
+  await waitUntil(async () => /silent/.test((await host(1).exec('quorate status')).stdout), 'a silent node')
   await runCase('address')
   await untilReady()
   match(await host(1).run('quorate members'), /ready .*10\.0\.0\.13:8090/)
@@ -121,7 +122,7 @@ test('a backup goes through pipes to a new cluster with other node ids, which ru
     /nothing was restored/,
   )
   await host(2).run('quorate cluster resume')
-  await until('a run', async () => (await readLastSuccess()) > before)
+  await waitUntil(async () => (await readLastSuccess()) > before, 'a run')
   await untilReady()
 })
 

@@ -2,7 +2,6 @@
 
 import { readFileSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { CorosyncCluster } from '@quorate/testkit'
 import { is, match, ok } from 'uvu/assert'
 import { buildDeb } from '../../../scripts/build-deb.ts'
@@ -13,7 +12,7 @@ import { clusterTest } from '../../support/cluster-test.ts'
 import { installDebian } from '../../support/deploy/debian.ts'
 import { Host, home } from '../../support/deploy/host.ts'
 import { type Block, readCases, readPage } from '../../support/deploy/page-blocks.ts'
-import { hangLimitMs } from '../../support/wait-until.ts'
+import { waitUntil } from '../../support/wait-until.ts'
 
 const missing = missingPackages([...buildTools, ...hostTools])
 
@@ -89,9 +88,9 @@ export async function installPcs(ids: readonly number[]): Promise<void> {
     echo hacluster:secret | chpasswd; pcs cluster destroy`
   await Promise.all(ids.map((id) => host(id).run(install)))
   const names = ids.map((id) => `${'abcd'[id - 1]} addr=10.0.0.${id}`).join(' ')
-  await until(
-    'pcsd',
+  await waitUntil(
     async () => (await host(1).exec(`pcs host auth ${names} -u hacluster -p secret`)).code === 0,
+    'pcsd',
   )
 }
 
@@ -131,10 +130,12 @@ export function freshCluster(): Promise<void> {
 
 /** Waits until all nodes take work, and the group has no problem. Two hosts with the default policy always have one. */
 export const untilReady = (): Promise<void> =>
-  until('nodes that take work', async () =>
-    /^All nodes are ready(\. \(|, but 1 problem needs attention\. \(.*Add a third host)/s.test(
-      (await host(1).exec('quorate status')).stdout,
-    ),
+  waitUntil(
+    async () =>
+      /^All nodes are ready(\. \(|, but 1 problem needs attention\. \(.*Add a third host)/s.test(
+        (await host(1).exec('quorate status')).stdout,
+      ),
+    'nodes that take work',
   )
 
 /** Returns the statuses of a job's runs. */
@@ -153,9 +154,9 @@ export async function startJob(
   const line = `[ $(hostname) = ${hostName} ] || exit 0; ${command}`
   await putJob(name, { command: line, nodes: 'every', whenLost: 'fail', ...fields })
   await host(1).run(`quorate job run ${name}`)
-  await until(
-    'one run',
+  await waitUntil(
     async () => `${(await listRuns(name)).filter((status) => status !== 'succeeded')}` === 'running',
+    'one run',
   )
 }
 
@@ -197,7 +198,7 @@ const hostsOf = ({ node }: Block): readonly Host[] =>
 let invitation = ''
 
 async function runOn(on: Host, { text, wait }: Block): Promise<void> {
-  if (wait) return until(text, async () => (await on.exec(text)).code === 0)
+  if (wait) return waitUntil(async () => (await on.exec(text)).code === 0, text)
   const printed = await on.run(pasteToken(text, invitation))
   if (printed.includes('quorate cluster join')) invitation = printed
 }
@@ -224,7 +225,7 @@ async function untilPrinted(commands: Block | undefined, { text, like }: Block):
     printed = await host(Number(commands?.node)).run(commands?.text ?? '')
     return shape(printed) === shape(text)
   }
-  await until('what the page shows', look).catch((error: Error) => {
+  await waitUntil(look, 'what the page shows').catch((error: Error) => {
     throw new Error(`${error.message}; ${commands?.text} prints ${printed}`)
   })
 }
@@ -236,14 +237,6 @@ const shapeOf = (output: string): string =>
     .replaceAll(/\d+\.\d+ ms|leader/g, (value) => (value === 'leader' ? 'voter' : '-'))
     .replaceAll(/\d+/g, '0')
     .replaceAll(/ +/g, ' ')
-
-export async function until(what: string, holds: () => Promise<boolean>): Promise<void> {
-  const endMs = performance.now() + hangLimitMs
-  while (!(await holds())) {
-    if (performance.now() > endMs) throw new Error(`Not within ${hangLimitMs} ms: ${what}`)
-    await sleep(200)
-  }
-}
 
 // Functions that read the state of a host.
 
@@ -260,12 +253,12 @@ export async function healthOf(id: number): Promise<string> {
 
 /** Waits until this node knows the client of section 2, which asks it from host 1 over TLS. */
 export const untilSecure = (id: number, credential = '--oauth2-bearer "$(cat app.token)"'): Promise<void> =>
-  until(`TLS at node ${id}`, async () => {
+  waitUntil(async () => {
     const { code } = await host(1).exec(
       `curl -f --cacert ca.pem ${credential} https://10.0.0.${id}:8090/queries/admin/identity`,
     )
     return code === 0
-  })
+  }, `TLS at node ${id}`)
 
 /** Place of the first block of section 2. */
 export const opening = deployPage.findIndex(({ text }) => text === 'quorate tls enable\n')
@@ -310,9 +303,9 @@ export async function replace(id: number): Promise<void> {
 }
 
 export async function untilLeft(id: number): Promise<void> {
-  await until(
-    'an archive',
+  await waitUntil(
     async () => (await host(id).exec('test ! -e /etc/corosync/corosync.conf')).code === 0,
+    'an archive',
   )
   const left =
     'ls -d 2>/dev/null /etc/corosync/* /var/lib/quorate{,.removed-*}/storage || true; systemctl is-active corosync quorate || true'

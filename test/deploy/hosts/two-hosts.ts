@@ -3,6 +3,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { equal, is, match, not, ok } from 'uvu/assert'
+import { waitUntil } from '../../support/wait-until.ts'
 import {
   cluster,
   healthOf,
@@ -12,7 +13,6 @@ import {
   pidOf,
   startJob,
   startPcsPair,
-  until,
   untilReady,
 } from './set-up.ts'
 
@@ -30,7 +30,7 @@ async function whileWriting(id: number, work: () => Promise<unknown>): Promise<v
   const loop = `until [ -e done ]; do n=$((n+1)); ${put('count', '$n')} >&2; echo $n >count; sleep 0.1; done`
   const writer = host(id).exec(`quorate lock run db -- sh -ec '${loop}'`)
   try {
-    await until('a write', async () => (await host(id).exec('test -e count')).code === 0)
+    await waitUntil(async () => (await host(id).exec('test -e count')).code === 0, 'a write')
     await work()
     await untilReady()
   } finally {
@@ -79,8 +79,9 @@ test('a restart of Corosync leaves the service running', async () => {
 test('a host that has handed over does not continue alone, and the one that stopped last does', async () => {
   for (const id of [2, 1]) await host(id).run('systemctl stop quorate')
   await host(2).run('systemctl start --no-block quorate')
-  await until('the obstacle', async () =>
-    /node 1 is missing/.test((await host(2).exec('quorate status')).stdout),
+  await waitUntil(
+    async () => /node 1 is missing/.test((await host(2).exec('quorate status')).stdout),
+    'the obstacle',
   )
   const { code, stderr } = await host(2).exec('quorate fenced 1')
   is(code, 1)
@@ -95,29 +96,29 @@ test('a host that has handed over does not continue alone, and the one that stop
 
 test('after a crash of Corosync, the service says that it cannot hand over, and a report helps', async () => {
   await host(2).run('systemctl stop pacemaker; systemctl kill --signal=KILL corosync')
-  await until('the crash', async () => (await healthOf(2)) === 'corosync-down')
+  await waitUntil(async () => (await healthOf(2)) === 'corosync-down', 'the crash')
   match(
     await host(2).run('systemctl stop quorate; journalctl --sync; journalctl -n 20 -u quorate'),
     /without a hand-over/,
   )
   await host(1).run('quorate fenced b')
-  await until('a write', () => canWrite(1))
+  await waitUntil(() => canWrite(1), 'a write')
   await host(2).run('pcs cluster start')
   await untilReady()
 })
 
 test('a later partition has no writer until one host is fenced', async () => {
   await cluster.partition([[1], [2]])
-  await until(
-    'a partition',
+  await waitUntil(
     async () => `${await healthOf(1)} ${await healthOf(2)}` === 'no-quorum no-quorum',
+    'a partition',
   )
   // Corosync calls both sides quorate, and both would have had time to continue.
   await sleep(3000)
   equal(await Promise.all([1, 2].map(canWrite)), [false, false])
   await host(1).powerOff()
   await host(2).run('quorate fenced a')
-  await until('a write', () => canWrite(2))
+  await waitUntil(() => canWrite(2), 'a write')
 })
 
 test.run()

@@ -5,6 +5,7 @@ import { createServer, type ServerResponse } from 'node:http'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { test } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { Nodes } from './nodes.ts'
 import { listen } from './stand-in.test-support.ts'
 
@@ -35,7 +36,7 @@ test('a request with `stays` is not aborted when the client switches to another 
   const urls = await Promise.all([first, second].map(listen))
   const nodes = new Nodes(urls, { responseTimeoutMs: 60_000 })
   const deleted = nodes.ask(() => ({ method: 'DELETE', path: '/keys/a', stays: true }))
-  while (held.length === 0) await sleep(2)
+  await waitUntil(() => held.length > 0)
   await nodes.ask(() => ({ method: 'GET', path: '/keys/a' }))
   is((await deleted).status, 200)
   nodes.close()

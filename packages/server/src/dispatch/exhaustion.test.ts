@@ -148,7 +148,6 @@ for (const adapter of ['http', 'webSocket'] as const) {
       )
       endCalls()
       await waitUntil(async () => (await ask('ann', padded)) === 'done')
-      is(await ask('ann', padded), 'done')
     })
 
   test(`${adapter}: a long read stops when its client leaves, even if it is the second of its call`, async () => {
@@ -173,7 +172,6 @@ for (const [title, nameOf] of [
     using socket = await RawSocket.open(url)
     for (let count = 0; count < 10; count++) void socket.begin(path, { token: 'operator', body: '{}' })
     await waitUntil(() => gates.length === 90)
-    is(gates.length, 90)
   })
 
 test('all users together add only a few rejections to the audit, and hide no others', async () => {

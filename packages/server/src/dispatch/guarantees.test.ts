@@ -49,7 +49,6 @@ for (const [title, [first, next]] of Object.entries(deployments)) {
 
   async function untilPolls(count: number): Promise<void> {
     await waitUntil(async () => (await countPolls(stage.group.node(1))) === count)
-    is(await countPolls(stage.group.node(1)), count)
   }
 
   for (const [adapter, send] of Object.entries(adapters)) {

@@ -136,7 +136,7 @@ const watches = {
       if (mode === 'too-old') throw new Rejection('too-old', 'These letters are gone')
       if (mode === 'bad-open') fail('open')
       if (mode === 'bad-listener') call.subscribe('all', () => fail('a listener'))
-      if (mode === 'slow') await eventually(() => call.isClosed)
+      if (mode === 'slow') await waitUntil(() => call.isClosed)
       const values = [mode === 'bad-value' ? 0.5 : 1]
       return () => (mode === 'bad-feed' ? fail('a feed') : values.splice(0))
     },
@@ -161,7 +161,7 @@ const service = defineService({
   perform: {
     async deliver() {
       deliveries.started++
-      await eventually(() => deliveries.mayFinish)
+      await waitUntil(() => deliveries.mayFinish)
     },
   },
 })
@@ -192,11 +192,6 @@ const errorOf = (call: Promise<unknown>): Promise<{ readonly code?: string }> =>
     () => ({}),
     (error) => error,
   )
-
-async function eventually(condition: () => boolean): Promise<void> {
-  await waitUntil(condition)
-  ok(condition(), `${condition}`)
-}
 
 async function toArray<T>(items: AsyncIterable<T>): Promise<T[]> {
   const all: T[] = []
@@ -247,9 +242,9 @@ test('a wrong result and an error in a query or feed have their own codes', asyn
 test('until wakes for its topics, or without topics for each change', async ({ client }) => {
   const byTopic = client.query.receive({ key: 'a', topic: 'a' }, { holdMs })
   const byState = client.query.receive({ key: 'b' }, { holdMs })
-  await eventually(() => seen.selects.includes('a') && seen.selects.includes('b'))
+  await waitUntil(() => seen.selects.includes('a') && seen.selects.includes('b'))
   await client.submit.send('other')
-  await eventually(() => count(seen.selects, 'b') > 1)
+  await waitUntil(() => count(seen.selects, 'b') > 1)
   await client.submit.post(['a', 'b'])
   equal([(await byTopic)?.key, (await byState)?.key], ['a', 'b'])
   is(count(seen.selects, 'a'), 2)
@@ -308,7 +303,7 @@ test('deferred functions run when the client leaves, even if one of them throws'
       is(count(seen.closed, mode), 0)
       break
     }
-    await eventually(() => seen.closed.includes(mode))
+    await waitUntil(() => seen.closed.includes(mode))
   }
   match(seen.log, 'Bug in a deferred function')
 })
@@ -316,10 +311,10 @@ test('deferred functions run when the client leaves, even if one of them throws'
 test('deferred functions run when the client leaves during open', async ({ group }) => {
   const leave = new AbortController()
   const response = errorOf(post(`${group.url(1)}/watches/mail/probe`, 'slow', leave.signal))
-  await eventually(() => seen.opened.includes('slow'))
+  await waitUntil(() => seen.opened.includes('slow'))
   leave.abort()
   await response
-  await eventually(() => seen.closed.includes('slow'))
+  await waitUntil(() => seen.closed.includes('slow'))
 })
 
 test('deferred functions run when open throws, and the client gets the error', async ({ client }) => {
@@ -347,7 +342,7 @@ test('a bug in topics or in a listener is logged, and waiting calls still wake',
   await broken.next()
   for (const key of ['poison', 'after-poison']) {
     const received = client.query.receive({ key, topic: 'all' }, { holdMs })
-    await eventually(() => seen.selects.includes(key))
+    await waitUntil(() => seen.selects.includes(key))
     const startMs = performance.now()
     await client.submit.send(key)
     is((await received)?.key, key)
@@ -377,12 +372,12 @@ test('the namespace is in each path, and a rejection is recognized with any stat
 
 test('concurrency limits the effects that each node performs', async ({ client, group }) => {
   await client.submit.deliver(10)
-  await eventually(() => deliveries.started >= 6)
+  await waitUntil(() => deliveries.started >= 6)
   await Promise.all(group.nodes.map(({ service }) => service.barrier()))
   const { started } = deliveries
   deliveries.mayFinish = true
   is(started, 6)
-  await eventually(() => deliveries.started === 10)
+  await waitUntil(() => deliveries.started === 10)
 })
 
 test('a watch with resume continues at another node, without a gap or a repetition', async ({

@@ -4,13 +4,13 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { RunInfo } from '@quorate/client'
 import { JobClient, type RunEvent } from '@quorate/client'
 import { typedJson } from '@quorate/client/base'
 import { eventText, listen } from '@quorate/server/internal'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
 import type { JobsReplica } from '../machine/machine.ts'
 import { type Job, type Run, runKey } from '../machine/state.ts'
 import { infoOf } from '../server/job-info.ts'
@@ -252,7 +252,7 @@ test('the metrics count jobs, and runs by their result', async ({ client, group 
   const before = await value(failed)
   await client.put('measured', { command: 'exit 1' })
   for (const run of await client.run('measured')) await all(client.follow(run))
-  while ((await value(failed)) === before) await sleep(5)
+  await waitUntil(async () => (await value(failed)) !== before)
   is(await value(failed), before + 1)
   is(await value('quorate_jobs_runs_total{status="lost"}'), 0)
   is(await value('quorate_jobs_defined'), (await all(client.list())).length)
@@ -315,7 +315,7 @@ test('an application finds a node that permits handlers, and performs jobs until
   const failed = await runOnce('fail')
   equal([failed.status, failed.message], ['failed', 'No paper'])
   const stopped = await runOnce('hang', undefined, async (run) => {
-    while (!hung.has(run)) await sleep(5)
+    await waitUntil(() => hung.has(run))
     await client.stop(run)
   })
   equal([stopped.status, stopped.message], ['stopped', 'Stopped by ann'])
@@ -427,7 +427,7 @@ test('the event `end` is also sent for a run that was just deleted', async ({ cl
   const { replica } = group.node(1)
   const [[, run]] = [...(await replica.read(({ runs }) => runs.where('job', 'brief')))] as [[string, Run]]
   await client.delete('brief')
-  while ((await client.getRun(run.id)) !== null) await sleep(5)
+  await waitUntil(async () => (await client.getRun(run.id)) === null)
   await replica.read(() => null)
   using feed = openFeed(replica, run)
   equal(feed.nextStatus(), ['stopped'])
@@ -442,9 +442,9 @@ test('the event `end` has the result of a run even if its record was deleted mea
   const find = (id: number) => replica.read(({ runs }) => runs.get(runKey(id)))
   const [id = 0] = await client.run('one-kept')
   using feed = openFeed(replica, (await find(id)) as Run)
-  while ((await find(id))?.endedMs === null) await sleep(5)
+  await waitUntil(async () => (await find(id))?.endedMs !== null)
   await client.run('one-kept')
-  while ((await find(id)) !== undefined) await sleep(5)
+  await waitUntil(async () => (await find(id)) === undefined)
   equal(feed.nextStatus(), ['succeeded'])
 })
 
@@ -452,7 +452,7 @@ test('a skipped run appears only in schedules that include its due time', async 
   await client.put('late', { at: '2020-01-01T00:00:00Z', command: 'x' })
   // The group records the run shortly after it has confirmed the job.
   const status = async () => (await client.get('late'))?.last?.status
-  while ((await status()) === undefined) await sleep(5)
+  await waitUntil(async () => (await status()) !== undefined)
   is(await status(), 'skipped')
   const has = async (fromMs?: number) =>
     (await client.schedule({ fromMs })).past.some(({ job }) => job === 'late')

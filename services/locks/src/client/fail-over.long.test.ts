@@ -2,12 +2,12 @@
 
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, request, type Server, type ServerResponse } from 'node:http'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { LockClient } from '@quorate/client'
 import { listen } from '@quorate/server/internal'
 import { suite } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
 import { Relay } from '../../../../test/support/relay.ts'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { Nodes } from '../server/service.test-support.ts'
 import { timeouts } from './client-suite.test-support.ts'
 
@@ -65,7 +65,7 @@ test('a session survives the death of its node', async (context) => {
   const lock = await session.acquire('kept')
   const before = await expiry(context, session.id)
   await relay.close()
-  while ((await expiry(context, session.id)) === before) await sleep(20)
+  await waitUntil(async () => (await expiry(context, session.id)) !== before)
   is(lock.signal.aborted, false)
   equal(
     (await lockOf(context, 'kept')).holders.map(({ token }: { token: number }) => token),
@@ -140,7 +140,7 @@ test('a session survives if its only node answers later than `responseTimeoutMs`
   const session = await client.openSession({ ttlMs })
   relay.delayMs = 1_500
   const { safeUntilMs } = session
-  while (session.safeUntilMs === safeUntilMs && !session.signal.aborted) await sleep(20)
+  await waitUntil(() => session.safeUntilMs !== safeUntilMs || session.signal.aborted)
   is(session.signal.aborted, false)
 })
 
@@ -233,11 +233,11 @@ test('a failed withdrawal from a lock queue is repeated', async ({ nodes, urls }
   const { signal } = controller
   const calls = [session.acquire('queue', { signal }), session.acquire('queue', { signal })]
   const failures = calls.map((call) => call.catch((error) => error))
-  while (nodes.replica().state.waiting < 2) await sleep(2)
+  await waitUntil(() => nodes.replica().state.waiting >= 2)
   controller.abort('enough')
   equal(await Promise.all(failures), ['enough', 'enough'])
   is(refused.length, 2)
-  while (nodes.replica().state.waiting > 0) await sleep(2)
+  await waitUntil(() => nodes.replica().state.waiting === 0)
   await client.close()
   proxy.closeAllConnections()
   proxy.close()
@@ -250,13 +250,13 @@ test('an aborted call does not wait for nodes that hang', async ({ nodes, relay 
   const held = await session.acquire('hung')
   const controller = new AbortController()
   const waits = session.acquire('hung', { signal: controller.signal }).catch((error) => error)
-  while (nodes.replica().state.waiting === 0) await sleep(2)
+  await waitUntil(() => nodes.replica().state.waiting > 0)
   relay.hang()
   controller.abort('enough')
   is(await waits, 'enough')
   is(session.signal.aborted, false)
   relay.goOn()
-  while (nodes.replica().state.waiting > 0) await sleep(2)
+  await waitUntil(() => nodes.replica().state.waiting === 0)
   await held.release()
 })
 

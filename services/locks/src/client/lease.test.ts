@@ -3,12 +3,12 @@
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { createServer } from 'node:http'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { Fence, LockClient, type Session } from '@quorate/client'
 import { listen } from '@quorate/server/internal'
 import { test } from 'uvu'
 import { equal, is, match, ok, throws } from 'uvu/assert'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { Nodes } from '../server/service.test-support.ts'
 
 test('the signals of a session and its lock fire after a pause, even if they were kept in variables', async () => {
@@ -49,7 +49,7 @@ test('a session follows the default lifetime, keeps what it was granted, and war
   })
   const reload = async (ms: number): Promise<void> => {
     nodes.network.setFailureDetection(3, ms)
-    while (nodes.replica(1).status.failureDetectionMs !== ms) await sleep(2)
+    await waitUntil(() => nodes.replica(1).status.failureDetectionMs === ms)
   }
   const renew = async ({ id }: Session) => (await nodes.submit('keepAlive', { session: id })).body
   await reload(8_000)

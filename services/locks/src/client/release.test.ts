@@ -2,7 +2,6 @@ import { createServer } from 'node:http'
 import { type Lock, LockClient } from '@quorate/client'
 import { listen } from '@quorate/server/internal'
 import { test } from 'uvu'
-import { is } from 'uvu/assert'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
 
 for (const method of ['release', Symbol.asyncDispose, Symbol.dispose] satisfies (keyof Lock)[])
@@ -23,7 +22,6 @@ for (const method of ['release', Symbol.asyncDispose, Symbol.dispose] satisfies 
     const lock = await (await client.openSession()).acquire('x')
     await Promise.allSettled([lock[method]()])
     await waitUntil(() => releases === 2)
-    is(releases, 2)
   })
 
 test.run()

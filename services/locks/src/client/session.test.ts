@@ -2,6 +2,7 @@
 
 import { LockClient, permits, ServiceError, type Session, shared } from '@quorate/client'
 import { equal, is, ok } from 'uvu/assert'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { type ClientContext, clientSuite, openSessions, timeouts } from './client-suite.test-support.ts'
 
 const test = clientSuite('client sessions')
@@ -18,7 +19,7 @@ const rejection = async (act: Promise<unknown>): Promise<ServiceError> => {
 
 /** Resolves when `count` requests wait for the lock. */
 async function untilWaiting({ nodes }: ClientContext, lock: string, count = 1): Promise<void> {
-  while ((await nodes.query('get', { lock })).body.waiting !== count);
+  await waitUntil(async () => (await nodes.query('get', { lock })).body.waiting === count)
 }
 
 test('a lock is released at the end of its block, and the next holder gets a higher token', async (context) => {
