@@ -185,12 +185,11 @@ function describeStall(
   ring: readonly number[],
 ): Problem {
   const lost = unreachable.filter((node) => ring.includes(node))
-  const cause =
-    lost.length === 0 ? 'so a host has probably died or was cut off' : `and has no link to ${nameNodes(lost)}`
+  const evidence = lost.length === 0 ? '' : `: there is no link to ${nameNodes(lost)}`
   const limit = failureDetectionMs === 0 ? '' : `, which takes up to ${formatSeconds(failureDetectionMs)}`
   return critical(null, {
     code: 'ring-stalled',
-    message: `Corosync has delivered nothing for ${formatSeconds(quietMs)}, ${cause}`,
+    message: `Corosync has delivered nothing for ${formatSeconds(quietMs)}, so a host has probably died or was cut off${evidence}`,
     hint: `Wait until Corosync has excluded the host${limit}. If this lasts, run "${cliName()} status" on each host`,
   })
 }
