@@ -3,7 +3,14 @@
 
 import { strict as assert } from 'node:assert'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { connect, JobClient, type JobSpec, LockClient, StoreClient } from '@quorate/client'
+import {
+  connect,
+  JobClient,
+  type JobSpec,
+  LockClient,
+  type SessionOptions,
+  StoreClient,
+} from '@quorate/client'
 import { playScene, type Scene, type SceneOptions } from './scene.ts'
 import type { Simulated } from './service.ts'
 
@@ -49,10 +56,14 @@ async function startRun(scene: Scene, spec: JobSpec = {}): Promise<string[]> {
   return ends
 }
 
+const openSession = (scene: Scene) => scene.act(() => new LockClient(scene.options).openSession())
+
+const holdLock = (scene: Scene) => scene.act(async () => (await openSession(scene)).acquire('db'))
+
 /** Holds a lock, and follows a count. */
 async function holdAndWatch(scene: Scene) {
   const seen = { count: -1 }
-  const lock = await scene.act(async () => (await new LockClient(scene.options).openSession()).acquire('db'))
+  const lock = await holdLock(scene)
   void scene.act(async () => {
     for await (const count of scene.client.part('ledger').watch.count()) seen.count = count
   })
@@ -80,9 +91,7 @@ export const scenarios: Readonly<Record<string, () => Promise<void>>> = {
   'a value of a lock is in doubt if an operator releases the lock before the retry': scenario(
     bothChannels,
     async (scene) => {
-      const lock = await scene.act(async () =>
-        (await new LockClient(scene.options).openSession()).acquire('db'),
-      )
+      const lock = await holdLock(scene)
       const operator = new LockClient(await scene.addIdentity('root', 'operator'))
       // The lock's stream occupies a connection of HTTP, so this opens the next.
       await scene.act(() => lock.proclaim('here'))
@@ -307,12 +316,88 @@ export const scenarios: Readonly<Record<string, () => Promise<void>>> = {
     },
   ),
 
+  "after the crash or the shutdown of a run's node, the handler is aborted before the run starts again":
+    scenario(once, async (scene) => {
+      const { cluster } = scene
+      const ends = await startRun(scene)
+      const jobs = new JobClient(scene.options)
+      for (const [attempt, end] of (['kill', 'closeService'] as const).entries()) {
+        await cluster[end]((await jobs.getRun(1))?.node as number)
+        await cluster.until('the next attempt', () => ends.length > attempt + 1)
+        assert.deepEqual(ends.slice(attempt), ['aborted', 'running'])
+        await cluster.repair()
+      }
+    }),
+
   'a late copy of an abandoned acquire never takes the lock': scenario(once, async (scene) => {
-    const { cluster } = scene
-    const session = await scene.act(() => new LockClient(scene.options).openSession())
-    for (const socket of cluster.listConnections(scene.process)) socket.arrivalMs = performance.now() + 5_000
+    const session = await openSession(scene)
+    scene.delayRequests(5_000)
     await scene.act(async () => (await session.acquire('db')).release())
-    await cluster.clock.advance(10_000)
+    await scene.cluster.clock.advance(10_000)
     assert.deepEqual((await new LockClient(await scene.addIdentity('bob', 'client')).get('db')).holders, [])
   }),
+
+  'if its first request arrives late, a session is opened once, and gets its whole lease': scenario(
+    once,
+    async (scene) => {
+      const open = async (options: SessionOptions) => {
+        const locks = new LockClient(scene.options)
+        await scene.act(() => locks.get('db'))
+        scene.delayRequests(3_000)
+        return scene.act(() => locks.openSession(options))
+      }
+      await open({ ttlMs: 120_000, graceMs: 60_000 })
+      await scene.cluster.clock.advance(5_000)
+      assert.equal(scene.state.locks.sessions.size, 1)
+      const { safeUntilMs } = await open({ ttlMs: 60_000, graceMs: 58_000 })
+      assert.ok(safeUntilMs > performance.now() + 1_900, `${safeUntilMs - performance.now()} ms are left`)
+    },
+  ),
+
+  'if its node hangs, a holder learns from another that an operator has taken its lock': scenario(
+    once,
+    async (scene) => {
+      const { signal } = await holdLock(scene)
+      const operator = new LockClient(await scene.addIdentity('root', 'operator'))
+      scene.loseResponses()
+      await operator.forceRelease('db')
+      await scene.cluster.until('the signal fires', () => signal.aborted, 10_000)
+      assert.equal(signal.reason.code, 'released-by-operator')
+    },
+  ),
+
+  'a session survives if its only node responds later than `responseTimeoutMs`': scenario(
+    once,
+    async (scene) => {
+      const locks = new LockClient({ ...scene.options, urls: scene.options.urls.slice(0, 1) })
+      const session = await scene.act(() => locks.openSession())
+      for (let count = 0; count < 20; count++) {
+        scene.delayRequests(3_000)
+        await scene.cluster.clock.advance(3_000)
+      }
+      assert.equal(session.signal.aborted, false)
+    },
+  ),
+
+  'neither an aborted acquire nor an aborted close waits for nodes that hang': scenario(
+    once,
+    async (scene) => {
+      const { cluster } = scene
+      const locks = new LockClient({ ...scene.options, deadlineMs: 0 })
+      const session = await scene.act(() => locks.openSession({ ttlMs: 60_000 }))
+      await scene.act(() => session.acquire('db'))
+      const signal = AbortSignal.timeout(1_000)
+      const waiting = scene.act(() => session.acquire('db', { signal }))
+      await cluster.until('the request waits', () => scene.state.locks.waiting === 1)
+      for (const nodeid of cluster.nodes) cluster.pause(nodeid)
+      await assert.rejects(waiting, (error) => error === signal.reason)
+      await cluster.repair()
+      await cluster.until('the request is withdrawn', () => scene.state.locks.waiting === 0, 10_000)
+      assert.equal(session.signal.aborted, false)
+      for (const nodeid of cluster.nodes) cluster.pause(nodeid)
+      const startMs = performance.now()
+      await scene.act(() => locks.close(AbortSignal.abort()))
+      assert.ok(session.signal.aborted && performance.now() - startMs < 100)
+    },
+  ),
 }

@@ -52,6 +52,11 @@ export class Scene {
     for (const { peer } of this.cluster.listConnections(this.process)) if (peer) peer.isMuted = true
   }
 
+  /** Holds back what the client sends on its current connections, for `ms` from now. Over HTTP, its probes would get through. */
+  delayRequests(ms: number): void {
+    for (const socket of this.cluster.listConnections(this.process)) socket.arrivalMs = performance.now() + ms
+  }
+
   resetConnections(): void {
     for (const socket of this.cluster.listConnections(this.process)) socket.reset()
   }

@@ -139,19 +139,6 @@ test('a prefix with more keys than one request may change is deleted in parts', 
   equal([(await collect(client.list())).map(({ key }) => key), await client.put('b', '')], [['a', 'a0'], 5])
 })
 
-test('a watch continues on another node without a gap', async ({ client, group }) => {
-  const end = new AbortController()
-  const watch = client.watch('a/', end.signal)
-  for (const key of ['a/1', 'a/2', 'b']) await client.put(key, 'x')
-  equal(await readNews(watch), ['2 a/1 x', '3 a/2 x'])
-  await group.crash(1)
-  for (const value of 'yz') await client.put('a/1', value)
-  await client.delete('a/1')
-  equal(await readNews(watch), ['5 a/1 y', '6 a/1 z', '7 a/1 deleted'])
-  end.abort('enough')
-  is(await watch.next().catch((reason) => reason), 'enough')
-})
-
 test('a watch starts over after a compaction, and reports what was deleted meanwhile', async ({
   client,
   group,

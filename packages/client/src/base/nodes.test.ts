@@ -22,7 +22,7 @@ test('the error gives a reason if a host name has several addresses, and all ref
 
 type Found = (error: null, addresses: readonly dns.LookupAddress[]) => void
 
-test('a request with `stays` is not aborted when the client switches to another node', async () => {
+test('a request that waits for no news is not aborted when the client switches to another node', async () => {
   const held: ServerResponse[] = []
   const first = createServer(({ method }, response) => {
     if (method === 'DELETE') held.push(response)
@@ -35,7 +35,7 @@ test('a request with `stays` is not aborted when the client switches to another 
   })
   const urls = await Promise.all([first, second].map(listen))
   const nodes = new Nodes(urls, { responseTimeoutMs: 60_000 })
-  const deleted = nodes.ask(() => ({ method: 'DELETE', path: '/keys/a', stays: true }))
+  const deleted = nodes.ask(() => ({ method: 'DELETE', path: '/keys/a' }))
   await waitUntil(() => held.length > 0)
   await nodes.ask(() => ({ method: 'GET', path: '/keys/a' }))
   is((await deleted).status, 200)
