@@ -6,7 +6,7 @@ import { match } from 'uvu/assert'
 import { bundleWithFault } from '../../scripts/simulate/faulty-bundle.ts'
 import { seededFaults } from '../../services/quorate/simulation/seeded-faults.ts'
 
-/** Any other error than a failed check only shows that the fault or the scenario is broken. */
+/** Any other error than a failed check or call only shows that the fault or the scenario is broken. */
 const play = `
   const { scenarios } = await import(process.argv[1])
   const [, scenario] = Object.entries(scenarios).find(([name]) => name.startsWith(process.argv[2]))
@@ -20,7 +20,7 @@ for (const [name, { scenario }] of Object.entries(seededFaults))
       ['--input-type=module', '--eval', play, file, scenario],
       { encoding: 'utf8' },
     )
-    match(stdout, /^(AssertionError|Error: Not within)/, stdout + stderr)
+    match(stdout, /^(AssertionError|ServiceError|Error: Not within)/, stdout + stderr)
   })
 
 test.run()

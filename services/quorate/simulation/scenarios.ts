@@ -163,12 +163,15 @@ export const scenarios: Readonly<Record<string, () => Promise<void>>> = {
     },
   ),
 
-  'a put waits out a stall of 23 s': scenario([{ failureDetectionMs: 23_400 }], async (scene) => {
-    const store = new StoreClient(scene.options)
-    await scene.act(() => store.put('a', '1'))
-    void scene.cluster.stall()
-    assert.equal(await scene.attempt(() => store.put('a', '2')), 'ok')
-  }),
+  'a put waits out a stall of up to a minute': scenario(
+    [23_400, 50_000].map((failureDetectionMs) => ({ failureDetectionMs })),
+    async (scene) => {
+      const store = new StoreClient(scene.options)
+      await scene.act(() => store.put('a', '1'))
+      void scene.cluster.stall()
+      assert.equal(await scene.attempt(() => store.put('a', '2')), 'ok')
+    },
+  ),
 
   'behind one address, calls, a watch and a lock leave a node that is cut off': scenario(
     behind('balancer'),
@@ -284,20 +287,26 @@ export const scenarios: Readonly<Record<string, () => Promise<void>>> = {
     },
   ),
 
-  'a run that has timed out starts again only when its unreachable handler has stopped': scenario(
-    [{ failureDetectionMs: 8_000, way: 'proxies' }],
-    async (scene) => {
-      const { cluster } = scene
-      const ends = await startRun(scene, { timeout: '3s', retries: 1, retryAfter: '1s' })
-      const other = new JobClient(await scene.addIdentity('bob', 'client'))
-      const seen: (string | undefined)[] = []
-      void other.work({ task: () => seen.push(ends[0]) }, new AbortController().signal)
-      await cluster.clock.advance(2_000)
-      for (const proxy of cluster.proxies) proxy.fail(502)
-      await cluster.until('the second attempt', () => seen.length > 0)
-      assert.deepEqual(seen, ['aborted'])
-    },
-  ),
+  'a job starts again only when its unreachable handler has stopped': async () => {
+    const endings: readonly [JobSpec, (scene: Scene, jobs: JobClient) => unknown][] = [
+      [{ timeout: '3s', retries: 1, retryAfter: '1s' }, () => {}],
+      [{}, (_, jobs) => jobs.stop(1).then(() => jobs.run('task'))],
+      [{}, async ({ cluster }, jobs) => cluster.closeService((await jobs.getRun(1))?.node as number)],
+    ]
+    for (const [spec, end] of endings)
+      await playScene({ failureDetectionMs: 8_000, way: 'proxies' }, async (scene) => {
+        const { cluster } = scene
+        const ends = await startRun(scene, { ...spec, overlap: 'queue' })
+        const other = new JobClient(await scene.addIdentity('bob', 'operator'))
+        const seen: (string | undefined)[] = []
+        void other.work({ task: () => seen.push(ends[0]) }, new AbortController().signal)
+        await cluster.clock.advance(2_000)
+        for (const proxy of cluster.proxies) proxy.fail(502)
+        await end(scene, other)
+        await cluster.until('the second start', () => seen.length > 0)
+        assert.deepEqual(seen, ['aborted'])
+      })
+  },
 
   'a burst of costly commands ends no lease, and lets other clients go first': scenario(
     once,
@@ -329,13 +338,17 @@ export const scenarios: Readonly<Record<string, () => Promise<void>>> = {
       }
     }),
 
-  'a late copy of an abandoned acquire never takes the lock': scenario(once, async (scene) => {
-    const session = await openSession(scene)
-    scene.delayRequests(5_000)
-    await scene.act(async () => (await session.acquire('db')).release())
-    await scene.cluster.clock.advance(10_000)
-    assert.deepEqual((await new LockClient(await scene.addIdentity('bob', 'client')).get('db')).holders, [])
-  }),
+  'a late copy of an abandoned acquire never takes the lock': scenario(
+    [{ webSocket: false }],
+    async (scene) => {
+      const session = await openSession(scene)
+      // On a WebSocket, the cancellation would arrive with the copy.
+      scene.delayRequests(30_000)
+      await scene.act(async () => (await session.acquire('db')).release())
+      await scene.cluster.clock.advance(30_000)
+      assert.deepEqual((await new LockClient(await scene.addIdentity('bob', 'client')).get('db')).holders, [])
+    },
+  ),
 
   'if its first request arrives late, a session is opened once, and gets its whole lease': scenario(
     once,

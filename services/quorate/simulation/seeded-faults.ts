@@ -112,7 +112,7 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
   },
   'attempt-ends-before-its-loan': {
     fault: 'A run starts again while the lease of its unreachable handler still lasts (R14.5).',
-    scenario: 'a run that has timed out',
+    scenario: 'a job starts again only',
     changes: [
       {
         file: 'services/jobs/src/runner/applications.ts',
