@@ -98,12 +98,16 @@ test('an attempt goes only to an identity that may see its job, and then belongs
     text += part
     if (/event: item\n.*\n\n/.test(text)) break
   }
-  const { job, run, token }: HandlerRun = JSON.parse(/event: item\ndata: (.*)/.exec(text)?.[1] ?? '').run
+  const { job, run, token, node }: HandlerRun = JSON.parse(
+    /event: item\ndata: (.*)/.exec(text)?.[1] ?? '',
+  ).run
   is(job, 'app/own')
   const statuses = []
   for (const person of ['twin', 'root', 'ann'] as const) {
-    statuses.push((await ask(person, 'POST', '/commands/jobs/renewAttempt', { run, token })).status)
-    statuses.push((await ask(person, 'POST', '/commands/jobs/endAttempt', { run, token, ok: true })).status)
+    statuses.push((await ask(person, 'POST', '/commands/jobs/renewAttempt', { run, token, node })).status)
+    statuses.push(
+      (await ask(person, 'POST', '/commands/jobs/endAttempt', { run, token, node, ok: true })).status,
+    )
   }
   equal(statuses, [410, 410, 410, 410, 200, 200])
 })
