@@ -49,6 +49,15 @@ test('`status` reports a build that keeps crashing, and its advice leads back to
   not.match(await untilNotesReady(2), 'VERSION')
 })
 
+test('`rollback` also leads back from a build that never gets ready', async () => {
+  await copyNotes('hangs.mjs', 1, 'if (process.env.NOTIFY_SOCKET) await new Promise(() => {})')
+  const isStarting = '[ "$(systemctl show --value --property=SubState notes)" = start ]'
+  await host(1).run(`./hangs.mjs install & until ${isStarting}; do sleep 0.1; done; kill -KILL $!`)
+  await host(1).run('notes rollback')
+  await checkInstalled(1, 'notes-1.mjs')
+  await untilNotesReady(1)
+})
+
 test('a rollback that the data no longer allows stops nothing', async () => {
   await copyNotes('notes-2.mjs', 2)
   for (const each of hosts) await each.run('./notes-2.mjs install')

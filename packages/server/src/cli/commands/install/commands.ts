@@ -46,7 +46,8 @@ one is put back, unless that fails too. Both cases exit with 1. It is safe to re
 no node that the group needs because other voters are away. It keeps the old build for "${service.name} rollback".`
   const rollbackNotes = `
 Run it as root on one host after the other. It works like "install" of the previous build, so a second rollback
-undoes the first. It changes nothing if the group already runs a version that the previous build lacks.`
+undoes the first. It changes nothing if the node reports that the group already runs a version that the
+previous build lacks. If the node is down, only the start of the previous build can show this.`
 
   async function run(allowsRoot: boolean, json: boolean | undefined): Promise<void> {
     const start = await install(service, own, allowsRoot, shell)
@@ -76,10 +77,11 @@ undoes the first. It changes nothing if the group already runs a version that th
     .addHelpText('after', rollbackNotes)
     .action(({ json }) => {
       // The installed CLI passes this command to the previous build.
-      if (ownBuild?.path === paths.previous) return run(false, json)
+      const kept = [paths.replaced, paths.previous].find((path) => existsSync(path))
+      if (kept !== undefined && ownBuild?.path === kept) return run(false, json)
       throw new CliError(
         1,
-        existsSync(paths.previous)
+        kept !== undefined
           ? `Only the installed command can go back. Run "${paths.cli} rollback"`
           : 'This host has no previous build. Copy one to it, and run its command "install"',
       )
@@ -191,12 +193,15 @@ function checkBuild({ machineVersion, version }: BuildVersions, status: Status, 
     )
 }
 
-/** Saves the build that `next` replaces. After an attempt that has not succeeded, the one before it stays saved. */
+/**
+ * Saves the build that `next` replaces. After an attempt that has not succeeded, the one before it stays saved, unless
+ * that one is `next`.
+ */
 function keepInstalled(service: InstalledService, next: string): void {
   const { build, replaced } = locateFiles(service)
-  const working = readIfExists(replaced) ?? readIfExists(build)
-  if (working === null || `${working}` === next) rmSync(replaced, { force: true })
-  else replaceFile(replaced, working, 0o755)
+  const other = [replaced, build].map(readIfExists).find((each) => each !== null && `${each}` !== next)
+  if (other) replaceFile(replaced, other, 0o755)
+  else rmSync(replaced, { force: true })
 }
 
 /** Tries the replaced build. Only its start shows whether it can still open the data. Returns what has happened. */

@@ -1,9 +1,11 @@
 // test/guides/tutorial.long.test.ts runs `install` on real hosts.
 
-import { readFileSync } from 'node:fs'
+import { execFileSync } from 'node:child_process'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { test } from 'uvu'
-import { equal } from 'uvu/assert'
-import { formatFiles } from './files.ts'
+import { equal, match } from 'uvu/assert'
+import { temporaryFolder } from '../../../../../../scripts/temporary-folder.ts'
+import { formatFiles, locateFiles } from './files.ts'
 
 const files = formatFiles({ name: 'quorate', group: 'quorate', directPort: 5405 }, '/usr/bin/node')
 
@@ -20,6 +22,20 @@ test("an installed service has the sandbox, the timeouts and the dependencies of
       [],
     )
   }
+})
+
+test('`rollback` returns to the last build that has worked, also if the new one never got ready', () => {
+  const service = { name: 'votes', group: 'votes', directPort: 5405 }
+  const { home, cli, previous, replaced } = locateFiles(service)
+  const folder = temporaryFolder('home')
+  const script = `${formatFiles(service, '/bin/echo')[cli]}`.replaceAll(home, folder)
+  const run = (verb: string): string => execFileSync('sh', ['-c', script, cli, verb], { encoding: 'utf8' })
+  match(run('rollback'), '/votes.mjs rollback')
+  writeFileSync(previous.replace(home, folder), '')
+  match(run('rollback'), '/votes.previous.mjs rollback')
+  writeFileSync(replaced.replace(home, folder), '')
+  match(run('rollback'), '/votes.replaced.mjs rollback')
+  match(run('status'), '/votes.mjs status')
 })
 
 test.run()

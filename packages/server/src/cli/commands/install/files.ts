@@ -31,7 +31,7 @@ export const locateFiles = ({ name, group }: InstalledService): Readonly<Record<
   build: `/usr/local/lib/${name}/${name}.mjs`,
   /** The build to which a failed installation returns. Once the node is ready, the unit renames it to `previous`. */
   replaced: `/usr/local/lib/${name}/${name}.replaced.mjs`,
-  /** The build to which `rollback` returns. */
+  /** The build to which `rollback` returns, unless `replaced` exists. */
   previous: `/usr/local/lib/${name}/${name}.previous.mjs`,
   /** debian/quorate.prerm leaves a copy of the package's Node.js here. */
   spareNode: `/usr/local/lib/${name}/node`,
@@ -59,6 +59,7 @@ node=${quote([node])}
 build=${paths.build}
 # The previous build installs itself, because the current one may crash.
 [ "$1" != rollback ] || [ ! -e ${paths.previous} ] || build=${paths.previous}
+[ "$1" != rollback ] || [ ! -e ${paths.replaced} ] || build=${paths.replaced}
 exec "$node" --max-semi-space-size=16 "$build" "$@"
 `,
     [paths.access]: `${mark}
