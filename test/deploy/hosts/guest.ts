@@ -40,6 +40,8 @@ test('so does `install`, which then changes nothing without a flag', async () =>
 test('`doctor` and `uninstall` name a user whom the service has admitted, and their advice removes it', async () => {
   match(await doctor(1), /^ok +access +.*root, .*notes.*quorate/m)
   await host(1).run(`${asNotes} corosync-cmapctl -s uidgid.uid.$(id -u nobody) u8 1`)
+  const forged = 'x\nuidgid.config.uid.$(id -u nobody) (u8) = 1'
+  await host(1).run(`${asNotes} corosync-cmapctl -s uidgid.note str "${forged}"`)
   match(await doctor(1), /^warning +access +.*nobody/m)
   const printed = await host(1).run('notes uninstall 2>&1')
   match(printed, /admits .*nobody/)

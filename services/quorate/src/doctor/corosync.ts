@@ -198,7 +198,8 @@ async function checkAccess(own: ToolRun, signal: AbortSignal): Promise<Verdict> 
 async function checkAdmissions(signal: AbortSignal): Promise<Verdict> {
   const keys = await runTool('corosync-cmapctl', ['uidgid.'], { signal })
   if (keys.end !== 'succeeded') return skipped(`Corosync does not list its users: ${readReason(keys)}`)
-  const all = await listAdmissions(keys.output)
+  const configured = await runTool('corosync-cmapctl', ['uidgid.config.'], { signal })
+  const all = await listAdmissions({ all: keys.output, configured: configured.output })
   const names = ['root', ...new Set(all.map(({ name }) => name).sort())].join(', ')
   const strays = describeStrays(all)
   return strays === null

@@ -25,9 +25,19 @@ export interface Admission {
   readonly isStray: boolean
 }
 
-/** @param printed output of `corosync-cmapctl uidgid.` */
-export async function listAdmissions(printed: string): Promise<Admission[]> {
-  const keys = [...printed.matchAll(/^(uidgid\.(?:config\.)?([ug]id)\.(\d+)) \(u8\) = 1$/gm)]
+/** What `corosync-cmapctl` prints. A client can forge lines in `all`, because a string may contain line breaks. */
+interface PrintedKeys {
+  /** For the prefix `uidgid.` */
+  readonly all: string
+  /** For the prefix `uidgid.config.`, which no client can write. The tool fails if there is no such key. */
+  readonly configured: string
+}
+
+export async function listAdmissions(printed: PrintedKeys): Promise<Admission[]> {
+  const keys = [
+    ...printed.configured.matchAll(/^(uidgid\.config\.([ug]id)\.(\d+)) \(u8\) = 1$/gm),
+    ...printed.all.matchAll(/^(uidgid\.([ug]id)\.(\d+)) \(u8\) = 1$/gm),
+  ]
   const all = keys.map(async ([, key = '', kind, id = '']): Promise<Admission> => {
     const isUser = kind === 'uid'
     const [name] = (await execute('getent', isUser ? 'passwd' : 'group', id).catch(() => id)).split(':')

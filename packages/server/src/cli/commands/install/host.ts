@@ -123,7 +123,10 @@ const setAccess = (uid: number, isAdmitted: boolean): Promise<string> =>
 /** Returns a warning for each access to Corosync that remains after `removeService`. */
 export async function listRemainingAccess({ name }: InstalledService): Promise<string[]> {
   if (!runsCorosync()) return []
-  const all = await listAdmissions(await execute('corosync-cmapctl', 'uidgid.'))
+  const all = await listAdmissions({
+    all: await execute('corosync-cmapctl', 'uidgid.'),
+    configured: await execute('corosync-cmapctl', 'uidgid.config.').catch(() => ''),
+  })
   const strays = describeStrays(all)
   // Corosync has read the user from uidgid.d, and protects this key.
   const own = `Corosync admits the user ${name} until its next restart or reload. To reload it on all hosts, run "corosync-cfgtool -R"`
