@@ -27,6 +27,9 @@ test('a bundle loads built-in modules, and no other code from outside of itself'
     "require('module').createRequire(process.argv[1])(name)",
     "await import('NAME')",
     'await import(name)',
+    // A worker or a child process would run the file.
+    'require.resolve(name)',
+    'import.meta.resolve(name)',
   ]
   const attempt = (way: string, name: string): string => `
     try { const name = process.env.UNSET ?? '${name}'; ${way.replace('NAME', name)}; console.log('loaded') }

@@ -10,13 +10,21 @@ import { type OwnBuild, ownBuild } from './own-build.ts'
 const build = ownBuild as OwnBuild
 
 // Packages such as ws look for optional packages in all folders above the file. Any user can create /tmp/node_modules.
-// Each `require` ends here, and so does each `import()`, which the build turns into one.
-const { require: load } = Module.prototype
-Module.prototype.require = function (this: Module, id: string) {
-  if (isBuiltin(id)) return load.call(this, id)
+function resolveBuiltin(id: string): string {
+  if (isBuiltin(id)) return id
   const message = `Cannot find module '${id}'. A build loads only what it contains, so install the package, import it by a fixed name, and build again`
   throw Object.assign(new Error(message), { code: 'MODULE_NOT_FOUND' })
 }
+
+// Each `require` ends here, and so does each `import()`, which the build turns into one.
+const { require: load } = Module.prototype
+Module.prototype.require = function (this: Module, id: string) {
+  return load.call(this, resolveBuiltin(id))
+}
+// A package may pass the result of `require.resolve` or `import.meta.resolve` to a worker or a child process.
+Object.assign(Module, { _resolveFilename: resolveBuiltin })
+const { resolve } = import.meta
+import.meta.resolve = (id) => resolve(resolveBuiltin(id))
 
 // The commands get the application's variables as the unit does. Those of Quorate would configure a node, so they are
 // left out. The name of an installed file starts with that of its service. A copy may have any name.
