@@ -27,6 +27,8 @@ const formatLease = (leaseMs: number, isStopped = false): string =>
 async function perform({ greet, respond, stop, responseTimeoutMs = 2_000 }: Run): Promise<void> {
   let events: ServerResponse
   const server = createServer((request, response) => {
+    // A probe.
+    if (request.url === '/websocket') return void response.end('{}')
     if (request.url !== '/watches/jobs/attempts') return void respond(request, response, events)
     events = response.writeHead(200, { 'content-type': 'text/event-stream' })
     events.write('event: item\ndata: {"type":"run","run":{"run":1,"token":5,"handler":"greet"}}\n\n')
@@ -58,7 +60,7 @@ test('output is sent only once, even if the handler ends while its lease is bein
         renewal.dispatchEvent(new Event('begin'))
         await sleep(200)
       }
-      response.end(formatLease(2000))
+      response.end(formatLease(60_000))
       if (request.url?.endsWith('endAttempt')) stop.abort()
     },
   })
@@ -119,7 +121,7 @@ test('only the end of a long output is sent, and a request without an answer is 
       const { output } = JSON.parse(await text(request))
       sizes.push(output.length)
       if (sizes.length > 1 && isSilent) request.socket.destroy()
-      else response.end(formatLease(5000))
+      else response.end(formatLease(60_000))
       if (request.url?.endsWith('endAttempt')) stop.abort()
     },
   })
@@ -148,7 +150,7 @@ test('after a stop, the whole output is sent, and an outcome without an answer i
         return
       }
       output += body.output
-      response.end(formatLease(5000, output !== ''))
+      response.end(formatLease(60_000, output !== ''))
     },
   })
   equal([output.length, outcomes], [written.length + 1, 2])
@@ -167,7 +169,7 @@ test('a run begins even if its node answers only the second request for a lease'
       stop.abort()
     },
     respond(_, response) {
-      if (++requests > 1) response.end(formatLease(5000))
+      if (++requests > 1) response.end(formatLease(60_000))
     },
   })
   clearTimeout(timer)
@@ -196,22 +198,23 @@ test('if a lease has ended before the answer of the node arrives, the handler wa
 test('no outcome is sent for a handler that was aborted because its node was silent', async () => {
   const stop = new AbortController()
   const paths: (string | undefined)[] = []
+  let hasBegun = false
   await perform({
     stop,
     responseTimeoutMs: 100,
     async greet({ signal }) {
+      hasBegun = true
       await once(signal, 'abort')
       stop.abort()
       signal.throwIfAborted()
     },
     respond({ url }, response) {
       paths.push(url)
-      // The node answers only the first request in time.
-      if (paths.length === 1) response.end(formatLease(1000))
+      if (!hasBegun) response.end(formatLease(1000))
     },
   })
   equal(
-    paths.filter((path) => !/(renewAttempt|websocket)$/.test(`${path}`)),
+    paths.filter((path) => !path?.endsWith('renewAttempt')),
     [],
   )
 })
