@@ -102,6 +102,41 @@ export const scenarios: Readonly<Record<string, () => Promise<void>>> = {
     },
   ),
 
+  'a command is in doubt if the rejection of another one ends the session, and so aborts it': scenario(
+    [{ webSocket: false }],
+    async (scene) => {
+      const session = await openSession(scene)
+      const lock = await scene.act(() => session.acquire('db'))
+      const { urls, token } = await scene.addIdentity('root', 'operator')
+      const operator = connect<Simulated>(urls, { token }).part('locks')
+      await scene.act(() => lock.proclaim('here'))
+      const { outcome } = await loseResponse(scene, () => lock.setValue('size', '10'))
+      await operator.submit.endSession({ session: session.id })
+      // Only new connections work, and the last of these gets one.
+      await Promise.all(['a', 'b', 'c'].map((value) => scene.attempt(() => lock.proclaim(value))))
+      assert.equal(session.signal.reason.outcome, 'unapplied')
+      assert.equal(await outcome, 'session-ended (unknown)')
+      assert.deepEqual((await operator.query.get({ lock: 'db' })).values, { size: '10' })
+    },
+  ),
+
+  'a release that the client keeps trying is in doubt': scenario(once, async (scene) => {
+    let token = 'ann'
+    const locks = new LockClient({ ...scene.options, token: () => token })
+    const { cluster } = scene
+    const expiresAtMs = Date.now() + 1_000
+    await cluster.callNode(1, ({ service }) =>
+      service.identities.addToken('ann', 'short', { role: 'operator', expiresAtMs }),
+    )
+    token = 'short'
+    const lock = await scene.act(async () => (await locks.openSession()).acquire('db'))
+    await cluster.clock.advance(1_500)
+    assert.equal(await scene.attempt(() => lock.release()), 'unauthorized (unknown)')
+    token = 'ann'
+    await cluster.clock.advance(1_000)
+    assert.deepEqual((await scene.act(() => locks.get('db'))).holders, [])
+  }),
+
   "an operation's own rejection does not vouch for an earlier copy": scenario(once, async (scene) => {
     const submit = await openLedger(scene)
     await scene.cluster.isolate(2)
@@ -268,6 +303,22 @@ export const scenarios: Readonly<Record<string, () => Promise<void>>> = {
       scene.process.pause()
       await granted
       assert.ok(lock.expiresAtNs() <= process.hrtime.bigint(), 'Two leases on the lock are valid together')
+    },
+  ),
+
+  'the late response to an earlier id does not open a session with the lease of a later one': scenario(
+    once,
+    async (scene) => {
+      const { cluster } = scene
+      const locks = new LockClient({ ...scene.options, urls: scene.options.urls.slice(0, 1) })
+      await scene.act(() => locks.get('db'))
+      // The response arrives in the pause between two attempts.
+      for (const { peer } of cluster.listConnections(scene.process))
+        if (peer) peer.arrivalMs = performance.now() + 2_025
+      const session = await scene.act(() => locks.openSession({ ttlMs: 6_000, graceMs: 0 }))
+      scene.process.pause()
+      await cluster.until('the session expires', () => !scene.state.locks.sessions.has(session.id))
+      assert.ok(session.safeUntilMs <= performance.now(), 'The lease lasts longer than the session')
     },
   ),
 

@@ -153,6 +153,16 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
       },
     ],
   },
+  'takes-late-response-of-another-request': {
+    fault: 'A session counts its lease from a later request than the one that has opened it.',
+    scenario: 'the late response to an earlier id',
+    changes: [{ file: `${base}/retries.ts`, text: 'this.late = this.#expectLate()' }],
+  },
+  'borrows-outcome-of-signal': {
+    fault: "An aborted command gets the outcome of the signal's reason, which is that of another command.",
+    scenario: 'a command is in doubt if the rejection of another',
+    changes: [{ file: `${base}/nodes.ts`, text: 'inDoubt(signal.reason)', becomes: 'signal.reason' }],
+  },
   'keeps-its-generation': {
     fault: 'A session keeps its generation after a missing response.',
     scenario: 'a late copy of an abandoned acquire',

@@ -49,8 +49,12 @@ export function failureOf({ body }: NodeResponse): Failure | null {
 }
 
 /** Returns false for the response of a proxy, or of another server. */
-export const isFromNode = (response: NodeResponse): boolean =>
-  response.isOwn === true || failureOf(response) !== null || hasResult(response)
+export function isFromNode(response: NodeResponse): boolean {
+  if (response.isOwn === true || hasResult(response)) return true
+  const failure = failureOf(response)
+  // The failures of some gateways have a code, too.
+  return failure !== null && (response.status < 500 || 'outcome' in failure)
+}
 
 /** Returns whether a node, or a proxy in front of it, says that another node should be asked. */
 export const isUnavailable = (status: number): boolean => status >= 502 && status <= 504
@@ -73,6 +77,12 @@ export function decideOutcome(
   // Otherwise, this copy has done nothing. Only the group can vouch for the others.
   return told === 'unapplied' && hasKey && !isUnavailable(response.status) ? 'unapplied' : earlier
 }
+
+/** Returns the error of a call that may have changed something. Its cause may have changed nothing. */
+export const inDoubt = (cause: unknown): unknown =>
+  cause instanceof ServiceError && cause.outcome === 'unapplied'
+    ? new ServiceError(cause.code, cause.message, { cause, details: cause.details })
+    : cause
 
 /** Returns the body of a response. @throws {ServiceError} the response reports a failure, or is unexpected */
 export function resultOf<T>(response: NodeResponse): T {

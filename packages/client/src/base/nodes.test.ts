@@ -117,12 +117,23 @@ test('closing the client ends an open request with an error that says so', async
 test("only a node's own 503 proves that a request was not applied", async () => {
   const bodies = { unknown: 'upstream reset', unapplied: '{"error": {"code": "no-quorum", "message": ""}}' }
   for (const [outcome, body] of Object.entries(bodies)) {
-    const server = createServer((_, response) => response.writeHead(503).end(body))
+    const headers = outcome === 'unapplied' ? { 'quorate-node': 1 } : {}
+    const server = createServer((_, response) => response.writeHead(503, headers).end(body))
     const nodes = new Nodes([await listen(server)], { responseTimeoutMs: 60_000, deadlineMs: 0 })
     is(await nodes.ask(() => ({ method: 'POST', path: '/' })).catch((error) => error.outcome), outcome)
     nodes.close()
     server.close()
   }
+})
+
+test("a gateway's error leaves a command in doubt, even if it has the shape of a node's", async () => {
+  const body = '{"error": {"code": "500", "message": "A server error has occurred"}}'
+  const server = createServer((_, response) => response.writeHead(500).end(body))
+  const nodes = new Nodes([await listen(server)], { responseTimeoutMs: 60_000, deadlineMs: 0 })
+  const { outcome } = await nodes.ask({ method: 'POST', path: '/' }).catch((error) => error)
+  nodes.close()
+  server.close()
+  is(outcome, 'unknown')
 })
 
 test('a client retries with new credentials, and gives up if there are none', async () => {

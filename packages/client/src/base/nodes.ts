@@ -5,7 +5,7 @@ import { allowManyListeners } from '@quorate/lease/internal'
 import { Silence, type Timeouts } from './attempt.ts'
 import { Credentials } from './credentials.ts'
 import { checkDuration } from './encode.ts'
-import { decideOutcome, describe, errorOf, hasResult, isFromNode, isUnavailable } from './errors.ts'
+import { decideOutcome, describe, errorOf, hasResult, inDoubt, isFromNode, isUnavailable } from './errors.ts'
 import { defaultSilenceMs, Node, type NodeOptions } from './node.ts'
 import type { NodeResponse, Outcome, Request } from './request.ts'
 import { type Ended, Retries } from './retries.ts'
@@ -155,7 +155,8 @@ export class Nodes {
     let retries: Retries | undefined
     try {
       for (;;) {
-        signal?.throwIfAborted()
+        // The reason may be the rejection of another command, such as that which has ended a session.
+        if (signal?.aborted) throw outcome === 'unknown' ? inDoubt(signal.reason) : signal.reason
         if (this.#isClosed) throw (retries ?? new Retries()).toError('The client was closed', outcome)
         const ended = await this.#attempt(request, policy, endMs, retries)
         outcome = decideOutcome(ended.result, outcome, hasKey(request))

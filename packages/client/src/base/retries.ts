@@ -26,21 +26,15 @@ export class Retries {
   next: Node | null = null
   /** True if the last attempt was already one with new credentials. */
   hasRenewed = false
+  #resolveLate!: (ended: Ended) => void
   /** Settles with the first success of an attempt whose node had fallen silent. */
-  readonly late: Promise<Ended>
+  late: Promise<Ended> = this.#expectLate()
   /** The last response of each URL that has not come from a node. */
   readonly foreign: Map<Node, NodeResponse> = new Map()
-  #resolveLate!: (ended: Ended) => void
   readonly #silent: Attempt[] = []
   /** The nodes that seem to be stalled, with the time of the last sign of it. */
   readonly #stalled = new Map<Node, number>()
   #rejection: ServiceError | undefined
-
-  constructor() {
-    this.late = new Promise((resolve) => {
-      this.#resolveLate = resolve
-    })
-  }
 
   /** True if a node has waited for its group in vain. A node without a majority rejects requests immediately instead. */
   get isStalled(): boolean {
@@ -70,8 +64,9 @@ export class Retries {
   /** Lets a silent attempt continue. Only call this if the response to any attempt will do. */
   awaitLate({ node, attempt }: Ended): void {
     if (this.#silent.push(attempt) > silentMax) this.#silent.shift()?.abort('the call has moved on')
+    const resolve = this.#resolveLate
     void attempt.outcome.then((result) => {
-      if (!(result instanceof NoResponse) && hasResult(result)) this.#resolveLate({ node, attempt, result })
+      if (!(result instanceof NoResponse) && hasResult(result)) resolve({ node, attempt, result })
     })
   }
 
@@ -82,8 +77,15 @@ export class Retries {
     })
   }
 
-  /** Aborts the silent attempts. */
+  /** Aborts the silent attempts, and forgets a late success. It must not count for another request. */
   close(): void {
     for (const attempt of this.#silent.splice(0)) attempt.abort('the call has ended')
+    this.late = this.#expectLate()
+  }
+
+  #expectLate(): Promise<Ended> {
+    return new Promise((resolve) => {
+      this.#resolveLate = resolve
+    })
   }
 }

@@ -3,7 +3,7 @@
 import { type HeldLease, Lease } from '@quorate/lease'
 import { ServiceRejection } from '../base/calls.ts'
 import { checkDuration } from '../base/encode.ts'
-import { ServiceError } from '../base/errors.ts'
+import { inDoubt, ServiceError } from '../base/errors.ts'
 import type { RequestStatus, WantedLock } from '../types.ts'
 import { type Commands, Either, holdMs, isUnapplied } from './commands.ts'
 
@@ -185,7 +185,7 @@ export class Lock implements HeldLease, AsyncDisposable, Disposable {
       this.#releasing = this.#commands.cancel(this.#id).catch((error) => {
         this.#releasing = undefined
         void this.#commands.withdraw(this.#id)
-        throw error
+        throw inDoubt(error)
       })
     }
     return this.#releasing

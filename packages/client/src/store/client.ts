@@ -2,7 +2,7 @@
 
 import { type InputOf, type QueryOptions, ServiceCalls } from '../base/calls.ts'
 import { type ChangeOptions, orNull } from '../base/conditions.ts'
-import { ServiceError } from '../base/errors.ts'
+import { inDoubt, ServiceError } from '../base/errors.ts'
 import { type ClientOptions, Nodes } from '../base/nodes.ts'
 import { plainJson } from '../base/values.ts'
 import type { KeyChange, KeyContent, KeyRevision, KeyValue, StoreOperations } from '../types.ts'
@@ -131,8 +131,10 @@ export class StoreClient implements AsyncDisposable {
    * @param prefix must not be empty. `null` selects all keys
    */
   async deletePrefix(prefix: string | null, { dryRun }: DryRunOptions = {}): Promise<number> {
-    for (let count = 0; ; ) {
-      const { deleted, remaining } = await this.#calls.submit('deletePrefix', { prefix, dryRun })
+    let count = 0
+    const fail = (error: unknown) => Promise.reject(count > 0 ? inDoubt(error) : error)
+    for (;;) {
+      const { deleted, remaining } = await this.#calls.submit('deletePrefix', { prefix, dryRun }).catch(fail)
       if (dryRun) return remaining
       count += deleted
       if (remaining === 0) return count

@@ -147,6 +147,7 @@ export class CommandCall extends ReadCall implements Call {
   readonly #idempotency: CallRequest['idempotency']
   readonly #window: CommandWindow
   #hasSubmitted = false
+  #hasFailed = false
 
   /** @param checked `null` in a hand-written route */
   constructor(
@@ -168,6 +169,12 @@ export class CommandCall extends ReadCall implements Call {
     return new Proxy(this, submitters)
   }
 
+  /** Returns how far a call has got that has failed. Its client is told so, and code that still runs must not change it. */
+  fail(): Progress {
+    this.#hasFailed = true
+    return this.progress
+  }
+
   /** @throws {ServiceBug} `second-command` */
   submitCommand(name: string, input: unknown): Promise<unknown> {
     // A retry of the call would get the first command's old outcome, but would compute the second from the new state.
@@ -185,6 +192,7 @@ export class CommandCall extends ReadCall implements Call {
   }
 
   async #submit(name: string, input: unknown, retryOn?: string): Promise<unknown> {
+    if (this.#hasFailed) throw new QuorateError('Aborted', 'The call has already failed')
     const checked = this.#checked
     const idempotency = this.#idempotency && {
       client: this.identity.name,

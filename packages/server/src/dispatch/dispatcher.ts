@@ -153,7 +153,7 @@ export class Dispatcher {
     } catch (error) {
       throw this.#options.failures.describe(error, {
         statuses: instance.version.statuses,
-        progress: call.progress,
+        progress: call.fail(),
       })
     }
   }
@@ -192,7 +192,7 @@ export class Dispatcher {
       if (command !== null) command.progress = 'applied'
       return await scheduler.call(request.peer.client, 'encode', () => encodeResult(checked, value))
     } catch (error) {
-      const facts = { statuses: instance.version.statuses, codec: request.codec, progress: command?.progress }
+      const facts = { statuses: instance.version.statuses, codec: request.codec, progress: command?.fail() }
       throw failures.describe(isCommand ? error : blameQuery(name, error), facts)
     } finally {
       releaseInput?.()

@@ -2,7 +2,7 @@
 
 import { randomUUID } from 'node:crypto'
 import { text } from 'node:stream/consumers'
-import { declareEvents, defineMachine, Table } from '@quorate/core'
+import { declareEvents, defineMachine, Rejection, Table } from '@quorate/core'
 import { pino } from 'pino'
 import { z } from 'zod'
 import { RawSocket, toOptions } from '../../../../test/support/raw-socket.ts'
@@ -19,7 +19,7 @@ import {
 } from '../index.ts'
 
 /** How often the schema of a payment has run, and the tokens that `authenticate` has received. */
-export const seen = { parses: 0, tokens: new Set<string>() }
+export const seen = { parses: 0, tokens: new Set<string>(), payLate: async (): Promise<unknown> => null }
 
 const payment = z.object({
   account: z.string(),
@@ -114,6 +114,15 @@ export const bank = defineService({
       input: z.void(),
       result: z.string(),
       run: (_, call) => call.submit.claim(),
+    }),
+    giveUp: define.command({
+      role: 'client',
+      input: payment,
+      result: z.void(),
+      run(given, call) {
+        seen.payLate = async () => call.submit.pay(given)
+        throw new Rejection('too-slow', 'A part of the operation still runs')
+      },
     }),
     payEach: define.command({
       role: 'client',

@@ -121,6 +121,12 @@ for (const [title, [first, next]] of Object.entries(deployments)) {
       })
     }
 
+    test(`${adapter}: a call that has failed submits nothing later`, async () => {
+      const account = randomUUID()
+      match(await call('/commands/bank/giveUp', { account, amount: 1 }), 'too-slow')
+      is(await seen.payLate().catch(({ code }) => code), 'Aborted')
+    })
+
     test(`${adapter}: a second command is not submitted, and the failure does not deny the first`, async () => {
       const account = randomUUID()
       const payments = [1, 2].map((amount) => ({ account, amount }))

@@ -1,0 +1,28 @@
+// services/store tests the client with real nodes. These tests need responses in one exact order.
+
+import { createServer } from 'node:http'
+import { test } from 'uvu'
+import { equal } from 'uvu/assert'
+import { listen } from '../base/stand-in.test-support.ts'
+import { StoreClient } from './client.ts'
+
+test('`deletePrefix` is unapplied only if none of its transactions was applied', async () => {
+  const rejection = { error: { code: 'forbidden', message: 'The role was taken away' } }
+  const bodies = [{ result: { nowMs: 0 } }, { result: { deleted: 1, remaining: 1 } }]
+  const server = createServer((_, response) => {
+    const body = bodies.shift()
+    response.writeHead(body ? 200 : 403, { 'quorate-node': 1 }).end(JSON.stringify(body ?? rejection))
+  })
+  const client = new StoreClient({
+    urls: [await listen(server)],
+    webSocket: false,
+    responseTimeoutMs: 60_000,
+  })
+  const fail = () => client.deletePrefix('a').catch(({ code, outcome }) => `${code} ${outcome}`)
+  const failures = [await fail(), await fail()]
+  await client.close()
+  server.close()
+  equal(failures, ['forbidden unknown', 'forbidden unapplied'])
+})
+
+test.run()
