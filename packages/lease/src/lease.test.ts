@@ -66,6 +66,13 @@ test('a lease expires with the first of those around it, and ends none of them',
   }
 })
 
+test('a lease ends with its signal, and then no longer listens to it', () => {
+  const stop = new AbortController()
+  const lease = new Lease({ signal: stop.signal })
+  stop.abort('why')
+  equal([lease.signal.reason, getEventListeners(stop.signal, 'abort')], ['why', []])
+})
+
 test('a lease that was disposed of does not fire', () => {
   const { time, lease } = manualLease()
   lease[Symbol.dispose]()

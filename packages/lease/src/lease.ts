@@ -56,6 +56,8 @@ export interface LeaseOptions {
   readonly expiry?: Expiry
   /** Other leases. This one ends with the first of them, and with the same reason. */
   readonly within?: readonly HeldLease[]
+  /** Ends the lease when it fires, with its reason. */
+  readonly signal?: AbortSignal
   /** Longest time from the signal to `expiresAtNs`, in milliseconds. Default: no limit. */
   readonly stopMsMax?: number
   /** Default: the system's clock. */
@@ -75,7 +77,7 @@ export class Lease implements HeldLease, Disposable {
   readonly #controller = new AbortController()
   readonly #options: LeaseOptions
   readonly #clock: Clock
-  /** Signals of the leases in `within`. */
+  /** Signals of the leases in `within`, and the option `signal`. */
   readonly #outer: readonly AbortSignal[]
   /** False once the lease has ended, or was disposed of. */
   #isFollowed = true
@@ -87,7 +89,8 @@ export class Lease implements HeldLease, Disposable {
     this.#options = options
     this.#clock = options.clock ?? systemClock
     this.signal = checkedSignal(this.#controller.signal, this.#check)
-    this.#outer = (options.within ?? []).map(({ signal }) => signal)
+    this.#outer = [...(options.within ?? []), options].flatMap(({ signal }) => signal ?? [])
+    if (options.signal !== undefined) allowManyListeners(options.signal)
     for (const signal of this.#outer) signal.addEventListener('abort', this.#check)
     this.#checkAndWait()
   }

@@ -58,7 +58,7 @@ function send(
   // A redirect would turn a command into a GET, whose success would count as that of the command.
   const options = {
     ...message,
-    body: (body ?? null) as string | Uint8Array<ArrayBuffer> | null,
+    body: body ?? null,
     signal,
     cache: 'no-store',
     redirect: 'manual',

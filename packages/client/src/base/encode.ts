@@ -20,12 +20,6 @@ function show(given: unknown): string {
   return Array.isArray(given) ? 'a list' : 'an object'
 }
 
-/** Returns a string that UTF-8 can express. @throws {ServiceError} `bad-request`: it is anything else */
-export function checkText(field: string, text: string): string {
-  if (typeof text !== 'string') rejectField(field, 'be a string', text)
-  return /\p{Cs}/u.test(text) ? rejectField(field, 'not contain half of a surrogate pair', text) : text
-}
-
 /**
  * Returns a value as JSON.
  *

@@ -94,20 +94,20 @@ test('a refused stream is opened on another node, but other requests stay with t
 
 test('each stream gets a new request, which can name the id of the last event', async () => {
   const server = createServer(async (request, response) => {
-    const id = Number(await text(request)) + 1
+    const id = Number(JSON.parse(await text(request)).id) + 1
     const data = JSON.stringify([request.method, request.headers['content-type']])
     response.writeHead(200, { 'content-type': 'text/event-stream; charset=utf-8' })
     response.end(`:\r\n\r\nid: ${id}\r\ndata: ${data}\r\n\r\n`)
   })
   const nodes = new Nodes([await listen(server)], { responseTimeoutMs: 60_000 })
   const seen: unknown[] = []
-  let body = '0'
-  const request = (): Request => ({ method: 'POST', path: '/', headers: { 'content-type': 'a/b' }, body })
+  let last = '0'
+  const request = (): Request => ({ method: 'POST', path: '/', body: { id: last } })
   for await (const { event, id, data } of follow(nodes, request, new AbortController().signal)) {
-    body = id ?? body
+    last = id ?? last
     if (seen.push(event === 'open' ? event : `${id} ${data}`) > 3) break
   }
-  equal(seen, ['open', '1 POST,a/b', 'open', '2 POST,a/b'])
+  equal(seen, ['open', '1 POST,application/json', 'open', '2 POST,application/json'])
   nodes.close()
   server.close()
 })

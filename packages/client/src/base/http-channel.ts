@@ -109,15 +109,8 @@ function encode({ request, credentials }: Attempt): Message {
       if (call[option] !== undefined) headers[name] = `${call[option]}`
     return { method, path: protectNames(path + formatQuery(call)), headers, body: body as string }
   }
-  const isRaw = typeof body === 'string' || body instanceof Uint8Array
-  const rawType = typeof body === 'string' ? 'text/plain' : 'application/octet-stream'
-  if (body !== undefined) headers['content-type'] = isRaw ? rawType : plainJson.mediaType
-  return {
-    method,
-    path: protectNames(path),
-    headers: Object.assign(headers, request.headers),
-    body: isRaw || body === undefined ? body : encodeJson(body),
-  }
+  if (body !== undefined) headers['content-type'] = plainJson.mediaType
+  return { method, path: protectNames(path), headers, body: body === undefined ? body : encodeJson(body) }
 }
 
 function formatQuery({ stale, holdMs }: CallOptions): string {

@@ -9,33 +9,27 @@ export const describeApplication: (file?: string) => string | undefined = descri
 export { TransientMap } from '@quorate/lease/internal'
 export { connectAdmin, connectThrough } from '../connect.ts'
 export { type InputOf, type ResultOf, ServiceCalls } from './calls.ts'
-export { orNull } from './conditions.ts'
-export { durationForm, formatDuration, formatElapsed, formatInterval, parseDuration } from './durations.ts'
-export { checkDuration, checkText, encodeJson } from './encode.ts'
+export { durationForm, parseDuration } from './durations.ts'
+export { encodeJson } from './encode.ts'
 export { errorOf, failureOf, reasonOf, resultOf } from './errors.ts'
 export { backupType } from './http-channel.ts'
 export { parseJson } from './json.ts'
 export { askMajority } from './majority.ts'
 export {
   type CallOptions,
-  type ClientHead,
   formatMessage,
   frameLimits,
   holdMsMax,
   messageSeparator,
-  type NodeHead,
   parseMessage,
   streamWindowBytes,
   webSocketPath,
 } from './messages.ts'
 export { placeholder, protectNames } from './names.ts'
 export { Node, type NodeRequest } from './node.ts'
-export { longWaitMs, Nodes, pause, type RetryOptions } from './nodes.ts'
-export { randomId } from './random-id.ts'
-export { readAhead } from './read-ahead.ts'
+export { longWaitMs, Nodes, pause } from './nodes.ts'
 export { isRenewal } from './renewals.ts'
 export type { NodeResponse, Request } from './request.ts'
-export { prepareAdminCall, prepareCallsOf, type SingleCall } from './single-calls.ts'
 export { formatBytes, parseSize } from './sizes.ts'
 export { NoResponse } from './transport.ts'
 export { type Codec, fromPlainForm, plainJson, typedJson } from './values.ts'

@@ -85,15 +85,8 @@ function followRequest(sent: ClientRequest, ready: 'connect' | 'secureConnect'):
     socket.on('error', () => {})
   })
   const reply = new Promise<Reply | NoResponse>((resolve) => {
-    sent.on('error', (error: NodeJS.ErrnoException) =>
-      resolve(
-        new NoResponse(
-          reasonOf(error),
-          isConnected,
-          error.code === 'ECONNREFUSED',
-          isAccepted || isConnected,
-        ),
-      ),
+    sent.on('error', (error) =>
+      resolve(new NoResponse(reasonOf(error), isConnected, isAccepted || isConnected)),
     )
     sent.on('response', (response) =>
       resolve({

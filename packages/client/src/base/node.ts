@@ -160,7 +160,7 @@ export class Node {
     else if (!this.#webSocket?.hasOpened) this.#preferHttp(channel.closedBy)
     for (const attempt of channel.takeUnsent())
       if (probed instanceof NoResponse)
-        attempt.settle(new NoResponse(probed.message, false, probed.isRefused, probed.isAccepted))
+        attempt.settle(new NoResponse(probed.message, false, probed.isAccepted))
       else this.#http.send(attempt)
   }
 

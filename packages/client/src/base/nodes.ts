@@ -292,8 +292,7 @@ export class Nodes {
   }
 }
 
-const hasKey = ({ call, headers }: Request): boolean =>
-  (call?.client ?? call?.key ?? headers?.['idempotency-key']) !== undefined
+const hasKey = ({ call }: Request): boolean => (call?.client ?? call?.key) !== undefined
 
 const isDenial = (response: NodeResponse | undefined): boolean =>
   response?.status === 401 || response?.status === 403

@@ -6,11 +6,9 @@ export interface Request {
   readonly method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'
   /** Path with its query. Encode the names in it with `encodeURIComponent`. */
   readonly path: string
-  /** The names must be in lower case. */
-  readonly headers?: Readonly<Record<string, string>> | undefined
-  /** Bytes and strings are sent as they are, and other objects as JSON. `headers` may have another `content-type`. */
+  /** Sent as JSON. */
   readonly body?: object | string | undefined
-  /** Marks the call of an operation, which has its JSON as a string, and neither a query nor headers. */
+  /** Marks the call of an operation, which has its JSON as a string, and no query. */
   readonly call?: CallOptions | undefined
 }
 

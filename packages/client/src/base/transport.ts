@@ -36,7 +36,7 @@ export interface Message {
   /** Path with its query. It is appended to the node's URL. */
   readonly path: string
   readonly headers: Readonly<Record<string, string>>
-  readonly body: string | Uint8Array | undefined
+  readonly body: string | undefined
 }
 
 /** A request in flight. */
@@ -66,20 +66,12 @@ export class NoResponse {
   readonly message: string
   /** Whether the node may have received the request. */
   readonly mayHaveApplied: boolean
-  /** Whether the host has refused the connection, because the node does not run. */
-  readonly isRefused: boolean
   /** Whether the host has accepted the connection. Something listens there, even if the TLS handshake has failed. */
   readonly isAccepted: boolean
 
-  constructor(
-    message: string,
-    mayHaveApplied: boolean,
-    isRefused = false,
-    isAccepted: boolean = mayHaveApplied,
-  ) {
+  constructor(message: string, mayHaveApplied: boolean, isAccepted: boolean = mayHaveApplied) {
     this.isAccepted = isAccepted
     this.message = message
     this.mayHaveApplied = mayHaveApplied
-    this.isRefused = isRefused
   }
 }

@@ -17,12 +17,12 @@ import type {
 } from '../types.ts'
 import { type Handler, type JobCalls, performWork } from './work.ts'
 
-/** `text` is a string that the output or the message must contain. */
 export interface PutJobOptions extends ChangeOptions {
   /** Also pauses or resumes the job. Default: a new job is not paused, and an existing one stays as it is. */
   readonly paused?: boolean | undefined
 }
 
+/** `text` is a string that the output or the message must contain. */
 export type RunFilter = Omit<InputOf<JobsOperations['queries']['runs']>, 'cursor' | 'limit'>
 
 /** By default, the period is from an hour ago to an hour from now, with at most 500 past runs and 500 due times. */

@@ -10,26 +10,12 @@ export interface OutputPart {
 }
 
 export class Output {
-  readonly #decoder = new TextDecoder('utf-8', { ignoreBOM: true })
-  readonly #added: () => void
   #waiting = ''
   #omitted = 0
-
-  /** @param added called after output was added */
-  constructor(added: () => void = () => {}) {
-    this.#added = added
-  }
 
   /** Number of characters that wait to be reported. */
   get length(): number {
     return this.#waiting.length
-  }
-
-  readonly write = (data: Uint8Array): void => this.add(this.#decoder.decode(data, { stream: true }))
-
-  /** Call this after the last `write`. Adds U+FFFD if the data ended within a character. */
-  end(): void {
-    this.add(this.#decoder.decode())
   }
 
   /** @param omitted number of characters that are missing before `text`. Everything before them is omitted, too */
@@ -38,7 +24,6 @@ export class Output {
     const length = this.#waiting.length + omitted + text.length
     this.#waiting = (omitted > 0 ? text : this.#waiting + text).slice(-outputSizeMax)
     this.#omitted += length - this.#waiting.length
-    this.#added()
   }
 
   /** Returns the next part of the output. */

@@ -4,7 +4,6 @@
 // rejects late commands with a lower generation.
 
 import type { RenewableLease } from '@quorate/lease'
-import { allowManyListeners } from '@quorate/lease/internal'
 import {
   type HoldOptions,
   type InputOf,
@@ -120,37 +119,5 @@ export class Commands {
   #noteEnd(error: unknown): unknown {
     if (error instanceof ServiceRejection && error.code === 'session-ended') this.lease.end(error)
     return error
-  }
-}
-
-/**
- * A signal that fires as soon as one of two given signals fires. `AbortSignal.any` is unsuitable: each call takes
- * memory that is freed only with the given signals, and the signal of a session may live for years.
- */
-export class Either implements Disposable {
-  readonly #controller = new AbortController()
-  readonly #signals: readonly AbortSignal[]
-
-  constructor(...signals: readonly [AbortSignal, AbortSignal]) {
-    this.#signals = signals
-    for (const signal of signals) {
-      allowManyListeners(signal)
-      signal.addEventListener('abort', this.#look)
-    }
-    this.#look()
-  }
-
-  get signal(): AbortSignal {
-    return this.#controller.signal
-  }
-
-  /** Stops following both signals. */
-  [Symbol.dispose](): void {
-    for (const signal of this.#signals) signal.removeEventListener('abort', this.#look)
-  }
-
-  readonly #look = (): void => {
-    const fired = this.#signals.find(({ aborted }) => aborted)
-    if (fired !== undefined) this.#controller.abort(fired.reason)
   }
 }

@@ -5,7 +5,7 @@ import { ServiceRejection } from '../base/calls.ts'
 import { checkDuration } from '../base/encode.ts'
 import { inDoubt, ServiceError } from '../base/errors.ts'
 import type { RequestStatus, WantedLock } from '../types.ts'
-import { type Commands, Either, holdMs, isUnapplied } from './commands.ts'
+import { type Commands, holdMs, isUnapplied } from './commands.ts'
 
 /** A lock to acquire. A plain name asks for the lock exclusively. */
 export type Want = string | WantedLock
@@ -70,8 +70,9 @@ export async function acquire(
   const isEndless = waitMs === Number.POSITIVE_INFINITY
   signal?.throwIfAborted()
   const endMs = performance.now() + waitMs
-  using either = signal && new Either(commands.lease.signal, signal)
-  const retry = commands.retryOptions(either?.signal, waitMs)
+  // `AbortSignal.any` would take memory until the session ends, which may be in years.
+  using wanted = signal && new Lease({ within: [commands.lease], signal })
+  const retry = commands.retryOptions(wanted?.signal, waitMs)
   const hold = { ...retry, holdMs: waitMs === 0 ? 0 : holdMs }
   const fields = () => {
     const leftMs = isEndless ? null : Math.max(0, Math.round(endMs - performance.now()))

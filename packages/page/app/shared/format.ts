@@ -1,6 +1,6 @@
 // Numbers, times and values as text.
 
-import { durationForm, formatDuration, parseDuration } from '@quorate/client/base'
+import { durationForm, parseDuration } from '@quorate/client/base'
 
 const grouped = new Intl.NumberFormat('en')
 
@@ -13,8 +13,29 @@ export const latency = (ms: number): string => `${ms > 0 && ms < 10 ? ms.toFixed
 /** Example: `88.2 MiB`. */
 export { formatBytes as bytes } from '@quorate/client/base'
 
-/** Example: `3 d 4 h`. */
-export const duration = formatDuration
+/** From the largest to the smallest. Tables use `short`, and sentences `word`. */
+const units = [
+  { ms: 86_400_000, short: 'd', word: 'day' },
+  { ms: 3_600_000, short: 'h', word: 'hour' },
+  { ms: 60_000, short: 'min', word: 'minute' },
+  { ms: 1_000, short: 's', word: 'second' },
+] as const
+
+/** Shows the two largest units. Example: `3 d 4 h`. */
+export function duration(ms: number): string {
+  const fitting = units.filter((unit) => ms >= unit.ms).slice(0, 2)
+  const parts = fitting.flatMap((unit, place) => {
+    const count = Math.floor((ms % (fitting[place - 1]?.ms ?? Number.POSITIVE_INFINITY)) / unit.ms)
+    return count > 0 ? `${count} ${unit.short}` : []
+  })
+  return parts.join(' ') || '0 s'
+}
+
+/** Shows an exact duration in words, to follow "Every". Examples: `10 minutes`, `hour`. */
+export function interval(ms: number): string {
+  const unit = units.find((each) => ms % each.ms === 0) ?? { ms: 1, word: 'millisecond' }
+  return ms === unit.ms ? unit.word : `${ms / unit.ms} ${unit.word}s`
+}
 
 /**
  * Returns the milliseconds of a duration such as `1h 30m`; 0 if `text` is not a duration. As in the job service, the

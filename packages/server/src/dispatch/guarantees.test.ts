@@ -123,7 +123,7 @@ for (const [title, [first, next]] of Object.entries(deployments)) {
 
     test(`${adapter}: a call that has failed submits nothing later`, async () => {
       const account = randomUUID()
-      match(await call('/commands/bank/giveUp', { account, amount: 1 }), 'too-slow')
+      match(`${await call('/commands/bank/giveUp', { account, amount: 1 })}`, 'too-slow')
       is(await seen.payLate().catch(({ code }) => code), 'Aborted')
     })
 

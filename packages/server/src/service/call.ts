@@ -81,7 +81,7 @@ export interface Call<M extends Machine = Machine, Context = unknown, Scopes ext
    * operation from that of the command, and not from a read: the state may have changed since the first run.
    *
    * A call can submit only one command, and a second throws. Commands that bypass this, such as those of `node.submit`,
-   * can be applied twice.
+   * can be applied twice. Once the operation has failed, `submit` throws, too.
    */
   readonly submit: ParsedCommands<M>
 }

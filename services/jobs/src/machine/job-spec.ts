@@ -1,10 +1,11 @@
 // A job as its author writes it: in a file, in the shell, on the page or over HTTP.
 
 import type { JobSpec } from '@quorate/client'
-import { durationForm, formatElapsed, parseDuration, parseSize } from '@quorate/client/base'
+import { durationForm, parseDuration, parseSize } from '@quorate/client/base'
 import { cronProblem, timesOfCron } from '@quorate/core/cron'
 import { lockName } from '@quorate/locks/names'
 import { z } from 'zod'
+import { formatElapsed } from './elapsed.ts'
 
 /** A hundred years. Times that are this far ahead are still exact numbers and valid dates. */
 const durationMsMax = 36_500 * 86_400_000

@@ -1,9 +1,9 @@
 // One attempt of a run.
 
 import type { DescribedCause, JobSpec } from '@quorate/client'
-import type { Output } from '@quorate/client/shared'
 import type { HeldLease } from '@quorate/lease'
 import type { AttemptInput, AttemptResult } from '../machine/state.ts'
+import type { AttemptOutput } from './output.ts'
 
 export interface RunAttempt extends Omit<AttemptInput, 'spec' | 'target' | 'cause'> {
   readonly cause: DescribedCause
@@ -16,7 +16,7 @@ export interface RunAttempt extends Omit<AttemptInput, 'spec' | 'target' | 'caus
   readonly lease: HeldLease
   /** As in `EffectLease`. */
   lend(ms: number): void
-  readonly output: Output
+  readonly output: AttemptOutput
   /** Tells the group that the attempt starts. @throws {Error} it must not start */
   begin(): Promise<void>
 }

@@ -2,9 +2,10 @@
 // next one are collected. So a node that starts or performs many attempts does not fill the log with reports.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Output, type OutputPart } from '@quorate/client/shared'
+import type { Output, OutputPart } from '@quorate/client/shared'
 import { QuorateError, type QuorateErrorCode } from '@quorate/core'
 import type { JobsReplica, ReportInput } from '../machine/machine.ts'
+import { AttemptOutput } from './output.ts'
 
 /** Time between two reports of output, in milliseconds. */
 const outputEveryMs = 500
@@ -68,8 +69,8 @@ export class Reports {
   }
 
   /** Returns the output of an attempt. Everything that is written to it is reported. */
-  open(attempt: AttemptId): Output {
-    const output = new Output(() => void this.#outputReports.next())
+  open(attempt: AttemptId): AttemptOutput {
+    const output = new AttemptOutput(() => void this.#outputReports.next())
     this.#outputs.set(output, attempt)
     return output
   }

@@ -3,10 +3,10 @@
 
 import { isIPv6 } from 'node:net'
 import type { ClusterOperations } from '@quorate/client'
-import { errorOf, Node, NoResponse, prepareCallsOf } from '@quorate/client/base'
+import { errorOf, Node, NoResponse } from '@quorate/client/base'
 import { editNodeList, type NodeListChanges } from '@quorate/privileged'
 import { plain } from '@quorate/server/command-line'
-import { listValues, readIfExists } from '@quorate/server/commands'
+import { listValues, prepareCallsOf, readIfExists } from '@quorate/server/commands'
 import { findClusterId, type HostPaths } from './conf.ts'
 
 /** The values with which a host asks the others. The service saves them, for the time before Corosync has started. */

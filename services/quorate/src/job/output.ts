@@ -1,7 +1,7 @@
 // Jobs and their runs as text.
 
 import type { JobDetails, JobInfo, JobSpec, RunInfo } from '@quorate/client'
-import { formatElapsed } from '@quorate/client/base'
+import { formatElapsed } from '@quorate/jobs/spec'
 import type { Io } from '@quorate/server/command-line'
 import { plain, table } from '@quorate/server/command-line'
 import { brief } from '../text.ts'

@@ -1,10 +1,9 @@
 // The spec of a job in plain words, and the times at which it is due.
 
 import type { JobSpec, RunStatus } from '@quorate/client'
-import { formatInterval } from '@quorate/client/base'
 import { cronProblem, timesOfCron } from '@quorate/core/cron'
 import cronstrue from 'cronstrue'
-import { duration, millisecondsOf } from '../../shared/format.ts'
+import { duration, interval, millisecondsOf } from '../../shared/format.ts'
 
 /** The status of a run in words. */
 export const words: Readonly<Record<RunStatus, string>> = {
@@ -31,7 +30,7 @@ export const events = {
 /** Says when a job runs. Example: `Every day at 02:00, Europe/Berlin`. */
 export function whenOf({ cron, timeZone = 'UTC', every, at, after, on = 'success' }: JobSpec): string {
   if (cron !== undefined) return `${wordsOf(cron)}, ${timeZone}`
-  if (every !== undefined) return `Every ${formatInterval(millisecondsOf(every))}`
+  if (every !== undefined) return `Every ${interval(millisecondsOf(every))}`
   if (at !== undefined) return 'Once'
   if (after === undefined) return 'Only by hand'
   return `After ${after === '*' ? 'any job' : after} ${events[on]}`

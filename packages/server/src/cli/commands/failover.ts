@@ -3,21 +3,14 @@
 // The token stays in this process, and is sent only over TLS.
 
 import type { Delegation, Permissions } from '@quorate/client'
-import {
-  failureOf,
-  Node,
-  type NodeResponse,
-  NoResponse,
-  pause,
-  prepareAdminCall,
-  type SingleCall,
-} from '@quorate/client/base'
+import { failureOf, Node, type NodeResponse, NoResponse, pause } from '@quorate/client/base'
 import { generateToken, hashToken } from '../../access/tokens.ts'
 import { cliName } from '../../service/cli-name.ts'
 import { plain } from '../command-line/index.ts'
 import type { Io } from '../command-line/io.ts'
 import type { NodeOptions } from '../command-line/nodes.ts'
 import { peerHint, probeAny } from './probe.ts'
+import { prepareAdminCall, type SingleCall } from './single-calls.ts'
 
 /** How long to wait for one node, and how long to pause after all have failed, in milliseconds. */
 const responseTimeoutMs = 2_000

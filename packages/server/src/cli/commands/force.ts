@@ -2,7 +2,7 @@
 
 import { pathToFileURL } from 'node:url'
 import type { ForcedGroup } from '@quorate/client'
-import { failureOf, Node, NoResponse, prepareAdminCall } from '@quorate/client/base'
+import { failureOf, Node, NoResponse } from '@quorate/client/base'
 import type { ForceOrder } from '@quorate/core'
 import {
   CliError,
@@ -17,6 +17,7 @@ import {
 import { defaultSocket } from '../command-line/nodes.ts'
 import { quote } from '../command-line/shell-words.ts'
 import { announceWait, type Shell } from './shell.ts'
+import { prepareAdminCall } from './single-calls.ts'
 
 const notes = (cli: string): string => `
 CONFIRMED CHANGES CAN BE LOST if only the missing nodes have them, or if the node in --log-of lacks them.

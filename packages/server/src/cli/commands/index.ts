@@ -70,3 +70,4 @@ export function operatorCommands(cli: Command, shell: Shell): void {
   storageCommands(cli, shell)
   cli.commandsGroup('Commands:')
 }
+export { prepareCallsOf } from './single-calls.ts'

@@ -1,9 +1,7 @@
 // Typed requests for code that chooses the node itself, such as a probe. All other code uses `connect`.
 
-import type { AdminOperations } from '../types.ts'
-import type { InputOf, ResultOf, ServiceTypes } from './calls.ts'
-import { resultOf } from './errors.ts'
-import type { NodeResponse, Request } from './request.ts'
+import type { AdminOperations, ServiceTypes } from '@quorate/client'
+import { type InputOf, type NodeResponse, type Request, type ResultOf, resultOf } from '@quorate/client/base'
 
 export interface SingleCall<Result> {
   readonly request: Pick<Request, 'method' | 'path' | 'body'>
