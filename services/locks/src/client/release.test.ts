@@ -12,7 +12,9 @@ for (const method of ['release', Symbol.asyncDispose, Symbol.dispose] satisfies 
         ? { status: 'granted', tokens: { x: 1 } }
         : { session: 'a', ttlMs: 600_000 }
       if (url.includes('/release') && ++releases === 1)
-        response.writeHead(500).end(JSON.stringify({ error: { code: 'internal', message: 'A bug' } }))
+        response
+          .writeHead(500, { 'quorate-node': 1 })
+          .end(JSON.stringify({ error: { code: 'internal', message: 'A bug' } }))
       else response.end(JSON.stringify({ result }))
     }).unref()
     await using client = new LockClient({
