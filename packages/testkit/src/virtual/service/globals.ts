@@ -64,9 +64,18 @@ function install(): void {
   replace([net], 'createServer', ({ tcp }, ...given: Parameters<Tcp['createServer']>) =>
     tcp.createServer(...given),
   )
+  replace([http], 'createServer', (_, ...given: ConstructorParameters<typeof http.Server>) =>
+    new http.Server(...given).on('listening', stopRealTimers),
+  )
   for (const name of ['connect', 'createConnection']) replace([net], name, connect)
   replace([http.Agent.prototype], 'createConnection', connect)
   syncBuiltinESMExports()
+}
+
+/** An HTTP server looks for slow requests on real time. That timer would disturb a run, and keep it in memory. */
+function stopRealTimers(this: http.Server): void {
+  for (const key of Object.getOwnPropertySymbols(this))
+    if (key.description === 'http.server.connectionsCheckingInterval') Reflect.get(this, key)?.close()
 }
 
 const connect = ({ tcp }: World, to: number | { readonly port: number | string }): unknown =>

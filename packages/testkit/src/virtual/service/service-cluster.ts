@@ -93,11 +93,8 @@ export class ServiceCluster<M extends Machine = Machine> extends VirtualCluster<
   ): Promise<Result> {
     const { seed = 1 } = options
     const loop = new EventLoop()
-    const world = {
-      loop,
-      tcp: new Tcp(loop, new Random(mixSeeds(seed, 1))),
-      random: new Random(mixSeeds(seed, 2)),
-    }
+    using tcp = new Tcp(loop, new Random(mixSeeds(seed, 1)))
+    const world = { loop, tcp, random: new Random(mixSeeds(seed, 2)) }
     using _ = replaceGlobals(world)
     return await loop.run(async () => {
       const cluster = new ServiceCluster(service, options, world, new Ring(loop))

@@ -178,13 +178,15 @@ class VirtualServer extends EventEmitter {
 
 type Accept = (socket: VirtualSocket) => void
 
-export class Tcp {
+export class Tcp implements Disposable {
   readonly loop: EventLoop
   readonly random: Random
   /** The open ends of all connections. */
   readonly sockets: Set<VirtualSocket> = new Set()
   /** Ports of dead hosts. A connection to one is neither accepted nor refused. */
   readonly deadPorts: Set<number> = new Set()
+  /** The ends that have not reported their close. Those of a killed process never do. */
+  readonly #unclosed = new Set<VirtualSocket & { parser?: { remove(): void; close(): void } | null }>()
   readonly #servers = new Map<number, VirtualServer>()
   readonly #owners = new WeakSet<VirtualProcess>()
   #lastPort = 32_768
@@ -236,6 +238,16 @@ export class Tcp {
         for (const socket of this.listSockets(owner)) socket.abandon()
       })
     this.#owners.add(owner)
-    return new VirtualSocket(this, owner, allowHalfOpen)
+    const socket = new VirtualSocket(this, owner, allowHalfOpen)
+    this.#unclosed.add(socket)
+    return socket.once('close', () => this.#unclosed.delete(socket))
+  }
+
+  /** Node.js keeps the HTTP parser of a socket until that closes, and with it the whole simulation. */
+  [Symbol.dispose](): void {
+    for (const { parser } of this.#unclosed) {
+      parser?.remove()
+      parser?.close()
+    }
   }
 }

@@ -1,0 +1,22 @@
+import { setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
+import { test } from 'uvu'
+import { waitUntil } from '../../../test/support/wait-until.ts'
+import { playScene } from './scene.ts'
+
+test('a run leaves nothing in memory, so that one process can play thousands', async () => {
+  const runs: WeakRef<object>[] = []
+  for (const webSocket of [true, false])
+    await playScene({ webSocket }, async (scene) => {
+      runs.push(new WeakRef(scene.cluster))
+      await scene.act(() => scene.client.part('ledger').submit.give())
+      scene.cluster.kill(1)
+    })
+  setFlagsFromString('--expose-gc')
+  await waitUntil(() => {
+    runInNewContext('gc')()
+    return runs.every((run) => run.deref() === undefined)
+  })
+})
+
+test.run()
