@@ -59,7 +59,8 @@ export class Failures {
     const { status, code, message, headers, details, isInDoubt } = this.#classify(error, facts)
     const { progress = 'untouched' } = facts
     // 503 means that this request was not applied and never will be. 504 means that it may have been, or may be later.
-    const outcome = isInDoubt ? 'unknown' : (outcomes[progress] ?? (status === 503 ? 'unapplied' : undefined))
+    const isUnsent = status === 503 && error instanceof QuorateError
+    const outcome = isInDoubt ? 'unknown' : (outcomes[progress] ?? (isUnsent ? 'unapplied' : undefined))
     const isTimeout = status === 503 && outcome === 'unknown'
     return new RequestError(isTimeout ? 504 : status, code, isTimeout ? unknown : message, {
       ...(headers && { headers }),

@@ -261,7 +261,7 @@ for (const [title, [first, next]] of Object.entries(deployments)) {
     const waiting = adapters.http(call)
     await untilPolls(1)
     for (const nodeid of [2, 3]) await stage.upgrade(nodeid)
-    is(await waiting, 'version-too-new unapplied')
+    is(await waiting, 'version-too-new')
     await expectVersion(2)
     is(await adapters.http(call), 'unauthorized')
     await waitUntil(() => !setUp.includes(1))
