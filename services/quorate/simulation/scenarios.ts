@@ -11,6 +11,7 @@ import {
   type SessionOptions,
   StoreClient,
 } from '@quorate/client'
+import { Random } from '@quorate/testkit/simulation'
 import { playScene, type Scene, type SceneOptions } from './scene.ts'
 import type { Simulated } from './service.ts'
 
@@ -222,6 +223,44 @@ export const scenarios: Readonly<Record<string, () => Promise<void>>> = {
         await cluster.repair()
         await cluster.clock.advance(5_000)
       }
+    },
+  ),
+
+  'behind a balancer that does not notice a hanging node, all sessions survive': scenario(
+    [{ way: 'balancer', webSocket: false, failureDetectionMs: 1_000 }],
+    async (scene) => {
+      const { cluster } = scene
+      const { healthy } = cluster.balancer
+      const random = new Random(1)
+      const sessions = []
+      for (let count = 0; count < 20; count++) {
+        sessions.push(await scene.act(() => new LockClient(scene.options).openSession({ ttlMs: 15_000 })))
+        await cluster.clock.advance(170)
+      }
+      cluster.pause(3)
+      // Other clients take turns, too. So a client can get the same node several times in a row.
+      for (let step = 0; step < 600; step++) {
+        cluster.balancer.healthy = [random.pick(healthy)]
+        await cluster.clock.advance(100)
+      }
+      assert.equal(sessions.filter(({ signal }) => signal.aborted).length, 0, 'Sessions are lost')
+    },
+  ),
+
+  'a balancer that still has a dead node causes no warning about WebSockets': scenario(
+    [{ way: 'balancer' }],
+    async (scene) => {
+      const { cluster } = scene
+      const warnings: string[] = []
+      const { healthy } = cluster.balancer
+      await cluster.closeService(3)
+      await cluster.clock.advance(10_000)
+      for (const first of healthy.keys()) {
+        cluster.balancer.healthy = healthy
+        await using store = new StoreClient({ ...scene.options, warn: (line) => warnings.push(line) })
+        assert.equal(await scene.attempt(() => store.put(`${first}`, '')), 'ok')
+      }
+      assert.deepEqual(warnings, [])
     },
   ),
 

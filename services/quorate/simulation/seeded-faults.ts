@@ -82,6 +82,11 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
       { file: 'services/jobs/src/server/operations/attempts.ts', text: 'assigner !== own', becomes: 'false' },
     ],
   },
+  'renews-without-haste': {
+    fault: 'The attempts of a renewal get no shorter while the end of its lease nears.',
+    scenario: 'behind a balancer that does not notice',
+    changes: [{ file: 'packages/client/src/locks/keep-alive.ts', text: ', dueMs: sentAtMs + safeMs' }],
+  },
   'takes-proxy-for-node': {
     fault: "A proxy's own error counts as a node's rejection.",
     scenario: "a proxy's own errors",

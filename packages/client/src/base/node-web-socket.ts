@@ -1,13 +1,16 @@
 // The client's end of a WebSocket (RFC 6455) in Node.js. The built-in one takes neither a CA nor a socket file. The package
 // ws breaks in the bundles of Next.js and esbuild, unless each application configures its bundler for it.
 
-import { randomBytes } from 'node:crypto'
+import { createHash, randomBytes } from 'node:crypto'
 import type { ClientRequest } from 'node:http'
 import type { Socket } from 'node:net'
 import { reasonOf } from './errors.ts'
 import type { WebSocketConnection, WebSocketListener } from './transport.ts'
 
 const opcodes = { text: 1, close: 8, ping: 9, pong: 10 }
+
+/** The server hashes the client's key with this (RFC 6455, section 1.3). */
+const keySuffix = '258EAFA5-E914-47DA-95CA-C5AB0DC85B11'
 
 /** @param start starts a GET request with these headers */
 export function openWebSocket(
@@ -22,14 +25,18 @@ export function openWebSocket(
     'sec-websocket-key': key,
   })
   let socket: Socket | undefined
-  const fail = (error: Error): void => listener.closed(reasonOf(error))
+  let status: number | undefined
+  const fail = (error: Error): void => listener.closed(reasonOf(error), status)
   sent.on('socket', (each) => each.unref()).on('error', fail)
-  sent.on('response', ({ statusCode }) =>
-    sent.destroy(new Error(`the handshake has the status ${statusCode}`)),
-  )
-  sent.on('upgrade', (_, upgraded: Socket, head) => {
+  sent.on('response', ({ statusCode }) => {
+    status = statusCode
+    sent.destroy(new Error(`the handshake has the status ${status}`))
+  })
+  sent.on('upgrade', ({ headers }, upgraded: Socket, head) => {
     socket = upgraded.setTimeout(0).setNoDelay().on('error', fail)
-    readFrames(socket, head, listener)
+    const accept = createHash('sha1').update(`${key}${keySuffix}`).digest('base64')
+    if (headers['sec-websocket-accept'] === accept) readFrames(socket, head, listener)
+    else socket.destroy(new Error('the handshake has a wrong Sec-WebSocket-Accept'))
   })
   sent.end()
   return {
@@ -74,6 +81,7 @@ function readFrames(socket: Socket, head: Buffer, { received, closed }: WebSocke
       received(Buffer.concat(fragments.splice(0)).toString())
   }
   const read = (more: Buffer): void => {
+    // A node cuts long responses into small frames, so these copies stay cheap.
     unread = unread.length === 0 ? more : Buffer.concat([unread, more])
     for (let frame = measureFrame(unread); frame && frame[1] <= unread.length; frame = measureFrame(unread)) {
       take(unread[0] as number, unread.subarray(...frame))

@@ -157,16 +157,16 @@ export class Node {
     const isBroken = probed instanceof NoResponse || isUnavailable(probed.status) || !isFromNode(probed)
     if (isBroken) channel.retire()
     // Later calls may have started another handshake meanwhile.
-    else if (!this.#webSocket?.hasOpened) this.#preferHttp(channel.closedBy)
+    else if (!this.#webSocket?.hasOpened) this.#preferHttp(channel)
     for (const attempt of channel.takeUnsent())
       if (probed instanceof NoResponse)
         attempt.settle(new NoResponse(probed.message, false, probed.isAccepted))
       else this.#http.send(attempt)
   }
 
-  /** @param reason `null` if the handshake is only slow. That is worth a warning if it happens twice in a row */
-  #preferHttp(reason: string | null): void {
-    if (reason !== null || this.#upgradeAtMs !== null) {
+  /** Behind a balancer, one node may be slow or down. That is worth a warning only if it happens twice in a row. */
+  #preferHttp({ closedBy: reason, lacksNode }: WebSocketChannel): void {
+    if ((reason !== null && !lacksNode) || this.#upgradeAtMs !== null) {
       const advice = 'Let your proxy pass the upgrade on, or set webSocket: false'
       this.#warn?.(
         `${this.url} opens no WebSocket (${reason ?? 'no response'}), so calls use HTTP, which is slower. ${advice}`,

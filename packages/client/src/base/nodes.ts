@@ -25,6 +25,11 @@ export interface RetryOptions {
 export interface Policy extends RetryOptions, Pick<Timeouts, 'isUrgent' | 'movesOn'> {
   /** Replaces the client's `responseTimeoutMs`. */
   readonly responseTimeoutMs?: number | undefined
+  /**
+   * When the lease ends that the request renews. Attempts get shorter as this time nears, because a balancer can choose
+   * the same hanging node several times in a row.
+   */
+  readonly dueMs?: number
   /** The only URL to ask. */
   readonly node?: Node
   /** The first attempt goes to the URL after this one, instead of the current one. */
@@ -51,6 +56,9 @@ const pauseMs = { first: 50, searching: 200, most: 1_000 }
 
 /** A node may be silent for one `responseTimeoutMs` at first, and after each pause for one more, up to this factor. */
 const timeoutFactorMax = 5
+
+/** An attempt gets this part of the time until `dueMs`, but at least `msMin`. */
+const dueShare = { part: 1 / 4, msMin: 250 }
 
 /** Longest time to wait for a node. Timers fire immediately if they are set to more than 24 days. */
 const dayMs = 86_400_000
@@ -172,7 +180,7 @@ export class Nodes {
         if (verdict !== 'again' && !isRenewed && !signal?.aborted && !this.#isClosed) {
           const rounds = this.#moveOn(ended, verdict === 'elsewhere', retries, policy)
           if (this.#isOver(rounds, retries, startMs, endMs)) return response ?? this.#giveUp(retries, outcome)
-          await this.#pause(rounds, retries, signal)
+          if (!(policy.isUrgent && ended.result instanceof Silence)) await this.#pause(rounds, retries, signal)
         }
         const following =
           typeof next === 'function' && !signal?.aborted
@@ -193,12 +201,14 @@ export class Nodes {
     endMs: number,
     retries: Retries | undefined,
   ): Promise<Ended> {
-    const { isUrgent, movesOn, signal } = policy
+    const { isUrgent, movesOn, signal, dueMs = Number.POSITIVE_INFINITY } = policy
     const node = policy.node ?? (retries ? retries.next : this.#after(policy.after)) ?? this.current
     // If all nodes are slow, each gets more time when it is asked again.
     const rounds = isUrgent || retries === undefined ? 0 : Math.floor(retries.count / this.all.length)
-    const responseTimeoutMs =
-      Math.min(1 + rounds, timeoutFactorMax) * (policy.responseTimeoutMs ?? this.responseTimeoutMs)
+    const responseTimeoutMs = Math.min(
+      Math.min(1 + rounds, timeoutFactorMax) * (policy.responseTimeoutMs ?? this.responseTimeoutMs),
+      Math.max(dueShare.msMin, (dueMs - performance.now()) * dueShare.part),
+    )
     // A call without a deadline must not stay for ever at a node on which it is stuck.
     const leftMs = Math.min(endMs - performance.now() - (request.call?.holdMs ?? 0), this.deadlineMs)
     const limitMs = Math.max(responseTimeoutMs, leftMs)

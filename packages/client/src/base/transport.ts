@@ -21,8 +21,8 @@ export interface Transport {
 
 export interface WebSocketListener {
   received(frame: string): void
-  /** Also called if the handshake fails. */
-  closed(reason: string): void
+  /** Also called if the handshake fails, with its HTTP status if that is known. May be called again. */
+  closed(reason: string, status?: number): void
 }
 
 export interface WebSocketConnection {

@@ -2,6 +2,7 @@
 
 import { TransientMap } from '@quorate/lease/internal'
 import type { Attempt, Channel, Flight } from './attempt.ts'
+import { isUnavailable } from './errors.ts'
 import { parseJson } from './json.ts'
 import {
   type CallOptions,
@@ -69,6 +70,8 @@ export class WebSocketChannel implements Channel {
   hasOpened = false
   /** Why the connection has closed; `null` until it has. */
   closedBy: string | null = null
+  /** True if a proxy has responded to the handshake that its node is unavailable. */
+  lacksNode = false
   readonly #owner: WebSocketOwner
   readonly #connection: WebSocketConnection
   readonly #calls = new TransientMap<number, OpenCall>()
@@ -84,7 +87,7 @@ export class WebSocketChannel implements Channel {
     this.#owner = owner
     this.#connection = transport.openWebSocket({
       received: (frame) => this.#receive(frame),
-      closed: (reason) => this.#close(reason),
+      closed: (reason, status) => this.#close(reason, status),
     })
   }
 
@@ -224,10 +227,12 @@ export class WebSocketChannel implements Channel {
     if (this.isRetired) this.retire()
   }
 
-  #close(reason: string): void {
+  #close(reason: string, status = 0): void {
     this.closedBy ??= reason
+    this.lacksNode ||= isUnavailable(status)
     this.retire()
     if (this.hasOpened) for (const call of this.#calls.values()) this.#end(call, reason)
     else if (this.#calls.size > 0) this.#owner.doubted(this)
+    else if (this.lacksNode) this.probe()
   }
 }

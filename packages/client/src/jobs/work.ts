@@ -144,7 +144,7 @@ class RunWorker {
     const limit =
       this.#lease === null
         ? { untilMs: performance.now() + firstLeaseMs }
-        : { signal: this.#lease.signal, untilMs: Number.POSITIVE_INFINITY }
+        : { signal: this.#lease.signal, untilMs: Number.POSITIVE_INFINITY, dueMs: this.#lease.expiresAtMs }
     try {
       const response = await calls.nodes.ask(request, { ...limit, node: this.#node, isUrgent: true, judge })
       const granted = calls.read<RunLease | undefined>(response)

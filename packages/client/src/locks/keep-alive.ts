@@ -40,7 +40,7 @@ export async function keepAlive(
       const responseTimeoutMs = Math.min(calls.nodes.responseTimeoutMs, safeMs * responsePart)
       // An ended lease is not renewed. Its locks would stay blocked for longer, although nobody uses them.
       const policy = { signal, untilMs: Number.POSITIVE_INFINITY, responseTimeoutMs, isUrgent: true, judge }
-      const response = await calls.nodes.ask(request, policy)
+      const response = await calls.nodes.ask(request, { ...policy, dueMs: sentAtMs + safeMs })
       ttlMs = calls.read<{ readonly ttlMs: number }>(response).ttlMs
       sentAtMs = response.sentAtMs
       lease.extend(sentAtMs + ttlMs)
