@@ -8,6 +8,7 @@ import {
   mkdirSync,
   readdirSync,
   readFileSync,
+  rmSync,
   symlinkSync,
   writeFileSync,
 } from 'node:fs'
@@ -24,6 +25,7 @@ import { outcomeOf, run, tool } from './tools.ts'
 
 const parent = temporaryFolder('own-project')
 const folder = join(parent, 'tickets')
+const vitestVersion = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')).devDependencies.vitest
 const shell = (commands: string, at = folder) => run('sh', ['-ec', commands], at)
 const create = (name: string) => outcomeOf('npm', ['--prefix', root, 'run', 'create', '--', name], parent)
 
@@ -129,6 +131,46 @@ for (const pool of ['forks', 'vmForks'])
     cpSync(join(root, 'scripts/own-project'), folder, { recursive: true })
     await run(tool('vitest'), ['run', '--pool', pool], folder)
   })
+
+/** Writes the two files that the testkit's README shows for a service with its clients, and the example that they use. */
+async function writeSimulation(): Promise<string> {
+  const readme = readFileSync(join(root, 'packages/testkit/README.md'), 'utf8')
+  const section = readme.slice(readme.indexOf('## Services with their clients'))
+  const [simulation = '', tests = ''] = section.match(/(?<=```ts\n).*?(?=```)/gs) ?? []
+  cpSync(join(root, 'examples/seats/service.ts'), join(folder, 'src/examples/seats/service.ts'))
+  writeFileSync(join(folder, 'src/simulation.ts'), simulation)
+  writeFileSync(join(folder, 'src/simulation.test.ts'), tests)
+  await shell('npm install --prefer-offline jose@6')
+  return tests
+}
+
+test("the simulation of the testkit's README passes under node:test and vitest, and a failure can be replayed", async () => {
+  const tests = await writeSimulation()
+  match(await shell('env -u NODE_TEST_CONTEXT npm test'), /buy: .*succeeded: [1-9].*pass 3\n/s)
+  const src = join(folder, 'src')
+  writeFileSync(join(src, 'simulation.test.ts'), tests.replace("'node:test'", "'vitest'"))
+  await shell(`npm install --prefer-offline --save-dev vitest@${vitestVersion}`)
+  const vitest = (pool: string) =>
+    outcomeOf('npx', ['vitest', 'run', 'simulation', '--pool', pool, `--testTimeout=${hangLimitMs}`], src)
+  for (const pool of ['forks', 'threads', 'vmForks']) {
+    const { end, output, errors } = await vitest(pool)
+    is(end, 0, output + errors)
+    match(output, /buy: .*succeeded: [1-9]/s)
+  }
+  await shell('npx quorate-simulate simulation.ts --seed 7', src)
+
+  const file = join(src, 'simulation.ts')
+  writeFileSync(file, readFileSync(file, 'utf8').replace('seats.size > 16', 'seats.size > 2'))
+  const failed = await vitest('forks')
+  is(failed.end, 1)
+  const [, seed = ''] = /--seed (\d+)/.exec(failed.errors) ?? []
+  const replayed = await outcomeOf('npx', ['quorate-simulate', 'simulation.ts', '--seed', seed], src)
+  is(replayed.end, 1)
+  for (const { output, errors } of [failed, replayed]) match(output + errors, 'more than eight seats')
+  rmSync(join(src, 'simulation.test.ts'))
+  rmSync(file)
+  rmSync(join(src, 'examples'), { recursive: true })
+})
 
 test('with the oldest supported zod, pageOf compiles, and the OpenAPI document has its schema', async () => {
   writeFileSync(

@@ -8,6 +8,7 @@ import { equal, is } from 'uvu/assert'
 import { packageFolders, root } from '../root.ts'
 import { temporaryFolder } from '../temporary-folder.ts'
 import { run, tool } from '../tools.ts'
+import { checkEsbuild, checkNext } from './packages/bundles.ts'
 import { checkClient } from './packages/client.ts'
 import { install, packedManifest } from './packages/installed.ts'
 import { programProblems } from './packages/programs.ts'
@@ -67,5 +68,9 @@ test('every package can be built, packed, installed and imported, and its progra
 
 test('the client has few dependencies and no native code, and can be bundled for browsers', () =>
   checkClient(tarballs, workspace))
+
+test('in an ES bundle of esbuild for Node.js, the client uses a WebSocket', () => checkEsbuild(tarballs))
+
+test('in a production build of Next.js, the client uses a WebSocket', () => checkNext(tarballs))
 
 test.run()

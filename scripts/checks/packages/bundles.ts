@@ -1,0 +1,83 @@
+// Bundles the packed client for Node.js, as applications do, and lets the bundle call a real node. Needs the npm registry.
+
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { DevGroup } from '@quorate/server'
+import { storeService } from '@quorate/store'
+import { build } from 'esbuild'
+import { is } from 'uvu/assert'
+import { hangLimitMs, waitUntil } from '../../../test/support/wait-until.ts'
+import { temporaryFolder } from '../../temporary-folder.ts'
+import { run } from '../../tools.ts'
+
+const nextPackages = ['next@15.5.31', 'react@19', 'react-dom@19']
+
+const call = `
+import { StoreClient } from '@quorate/client'
+
+export async function call(url) {
+  const client = new StoreClient({ urls: [url], responseTimeoutMs: 60_000, deadlineMs: 60_000 })
+  await client.put('greeting', 'hello')
+  const { value } = await client.get('greeting')
+  await client.close()
+  return value
+}`
+
+async function createProject(tarballs: readonly string[], others: readonly string[] = []): Promise<string> {
+  const project = temporaryFolder('bundle')
+  const needed = tarballs.filter((path) => /quorate-(client|lease)-[^/]*$/.test(path))
+  writeFileSync(join(project, 'package.json'), '{ "type": "module" }')
+  writeFileSync(join(project, 'call.js'), call)
+  await run('npm', ['install', '--prefer-offline', '--no-audit', '--no-fund', ...needed, ...others], project)
+  return project
+}
+
+/** @param callNode runs the bundled `call`, and returns its result */
+async function checkCalls(callNode: (url: string) => Promise<string>): Promise<void> {
+  await using group = await DevGroup.open(storeService, { log: null, limits: { deadlineMs: hangLimitMs } })
+  // Only a WebSocket reaches the node.
+  const { server } = group.node(1).app
+  server.removeAllListeners('request').on('request', ({ socket }) => socket.destroy())
+  is(await callNode(group.url(1)), 'hello')
+}
+
+/** The bundle is an ES module without a banner, so it has no `require`. */
+export async function checkEsbuild(tarballs: readonly string[]): Promise<void> {
+  const project = await createProject(tarballs)
+  const contents = "import { call } from './call.js'; process.stdout.write(await call(process.argv[2]))"
+  const outfile = join(temporaryFolder('bundled'), 'main.mjs')
+  await build({ stdin: { contents, resolveDir: project }, bundle: true, format: 'esm', platform: 'node', outfile })
+  await checkCalls((url) => run(process.execPath, [outfile, url]))
+}
+
+/** A route handler calls the node, in a production build without any configuration. */
+export async function checkNext(tarballs: readonly string[]): Promise<void> {
+  const project = await createProject(tarballs, nextPackages)
+  mkdirSync(join(project, 'app'))
+  writeFileSync(
+    join(project, 'app/route.js'),
+    `import { call } from '../call.js'
+    export const POST = async (request) => new Response(await call(await request.text()))`,
+  )
+  const next = ['NEXT_TELEMETRY_DISABLED=1', 'node_modules/.bin/next']
+  await run('env', [...next, 'build'], project)
+  const server = spawn('env', [...next, 'start', '--hostname', '127.0.0.1', '--port', '0'], {
+    cwd: project,
+    stdio: ['ignore', 'pipe', 'inherit'],
+  })
+  const exit = once(server, 'exit')
+  let output = ''
+  server.stdout.on('data', (text) => (output += text))
+  try {
+    const [address] = await waitUntil(
+      () => /http:\/\/127\.0\.0\.1:\d+(?=.*Ready)/s.exec(output),
+      () => output,
+    )
+    await checkCalls(async (body) => (await fetch(address, { method: 'POST', body })).text())
+  } finally {
+    server.kill()
+    await exit
+  }
+}
