@@ -1,6 +1,7 @@
 // `npm run nemesis`: runs replicas on real Corosync daemons under random faults, and checks what clients saw.
 // Design: docs/nemesis.md.
 
+import { spawnSync } from 'node:child_process'
 import {
   createCli,
   main,
@@ -11,6 +12,7 @@ import {
 } from '@quorate/server/command-line'
 import { clusterUnavailable, runNemesis } from '@quorate/testkit'
 import { all } from '../test/nemesis/all/workload.ts'
+import { startBalancer } from '../test/nemesis/balancer.ts'
 import { jobs } from '../test/nemesis/jobs/workload.ts'
 import { locks } from '../test/nemesis/locks/workload.ts'
 import { registers } from '../test/nemesis/registers/workload.ts'
@@ -30,6 +32,7 @@ interface NemesisOptions {
   readonly nodes: number
   readonly storage: boolean
   readonly changesVoters: boolean
+  readonly hasBalancer: boolean
   /** One of the workload's seeded faults. */
   readonly fault: string | undefined
 }
@@ -65,6 +68,7 @@ const cli = createCli(
       .choices(Object.keys(workloads) as NemesisOptions['service'][])
       .default('registers' as const),
   )
+  .option('--balancer', "puts a service's clients behind one address of nginx, which knows nothing of faults")
   .option('--fault <fault>', 'adds this bug on purpose; the run should then fail sooner or later')
   .option('--list-faults', 'prints the faults that --fault accepts for this service')
   .option('--keep', 'keeps history and logs even if the run passes')
@@ -80,18 +84,22 @@ const cli = createCli(
       throw new UsageError('--change-voters works only with registers.')
     if (service !== 'registers' && storage)
       throw new UsageError(`Leave --storage out: the service ${service} always has disks.`)
+    const hasBalancer = options.balancer === true
+    if (service === 'registers' && hasBalancer)
+      throw new UsageError('--balancer needs a --service with clients, such as locks.')
     const seed = options.seed ?? Math.floor(Math.random() * 2 ** 31)
     const fault =
       options.fault === undefined
         ? undefined
         : faultParser<string>(workloads[service].seededFaults)(options.fault)
-    requireCluster()
-    const run = { service, durationMs: minutes * 60_000, seed, nodes, storage, changesVoters, fault }
+    requireCluster(hasBalancer)
+    const run = { service, durationMs: minutes * 60_000, seed, nodes, storage, changesVoters, hasBalancer, fault }
     await runAndReport(run, keep === true, json === true)
   })
 
-function requireCluster(): void {
-  installCorosync()
+function requireCluster(hasBalancer: boolean): void {
+  installCorosync(...(hasBalancer ? ['nginx-light'] : []))
+  if (hasBalancer && spawnSync('nginx', ['-v']).error) throw new Error('--balancer needs nginx. Install it.')
   const reason = clusterUnavailable()
   if (reason !== null) throw new Error(`The nemesis runs on a cluster of real daemons. ${reason}`)
   // The signal handlers need not stop the cluster. When this process exits, the kernel kills the cluster's processes.
@@ -106,9 +114,9 @@ function requireCluster(): void {
 }
 
 async function runAndReport(options: NemesisOptions, keep: boolean, json: boolean): Promise<void> {
-  const { service, seed, nodes, storage, changesVoters, durationMs, fault } = options
+  const { service, seed, nodes, storage, changesVoters, hasBalancer, durationMs, fault } = options
   const what = service === 'registers' ? `registers ${storage ? 'with' : 'without'} storage` : service
-  console.log(`Seed ${seed}, ${nodes} nodes, ${what}, ${durationMs / 60_000} min.`)
+  console.log(`Seed ${seed}, ${nodes} nodes, ${what}${hasBalancer ? ' behind a balancer' : ''}, ${durationMs / 60_000} min.`)
   const kind: WorkloadKind = workloads[service]
   const setting = {
     seed,
@@ -122,7 +130,10 @@ async function runAndReport(options: NemesisOptions, keep: boolean, json: boolea
     cluster: { ...kind.cluster, nodes },
     durationMs,
     log: console.log,
-    createWorkload: (cluster, journal) => kind.create({ ...setting, cluster, journal }),
+    createWorkload: (cluster, journal) => {
+      const balancer = hasBalancer ? startBalancer(cluster, journal, setting.folder) : null
+      return kind.create({ ...setting, cluster, journal, balancer })
+    },
   })
   if (json) process.stdout.write(`${JSON.stringify(ran.result)}\n`)
   console.log(`\n${ran.summary}`)
@@ -141,11 +152,13 @@ function commandOf({
   nodes,
   storage,
   changesVoters,
+  hasBalancer,
   fault,
 }: NemesisOptions): string {
   const words = [`npm run nemesis -- --minutes ${durationMs / 60_000} --seed ${seed} --nodes ${nodes}`]
   if (service !== 'registers') words.push(`--service ${service}`)
   if (storage) words.push(changesVoters ? '--change-voters' : '--storage')
+  if (hasBalancer) words.push('--balancer')
   if (fault !== undefined) words.push(`--fault ${fault}`)
   return words.join(' ')
 }

@@ -1,14 +1,13 @@
 // The lock service and the configuration store behind a real nginx. It buffers and compresses answers, and
 // replaces the Host header.
 
-import { readFileSync } from 'node:fs'
 import { StoreClient } from '@quorate/client'
 import { lockService } from '@quorate/locks'
 import { DevGroup } from '@quorate/server'
 import { storeService } from '@quorate/store'
 import * as uvu from 'uvu'
 import { is, match } from 'uvu/assert'
-import { hasNginx, Nginx } from '../support/nginx.ts'
+import { hasNginx, Nginx, upgradeDirectives } from '../support/nginx.ts'
 import { changes } from '../support/store-visitor.ts'
 
 const test = hasNginx ? uvu.test : uvu.test.skip
@@ -46,13 +45,8 @@ test('changes of the configuration store pass the proxy at once, and entity tags
   await group.close()
 })
 
-/** The lines of docs/websocket.md that let nginx pass upgrades on. */
-const upgrades = readFileSync('docs/websocket.md', 'utf8')
-  .match(/proxy_(http_version|set_header) .*/g)
-  ?.join(' ')
-
 for (const [title, directives] of Object.entries({
-  'passes upgrades on': upgrades,
+  'passes upgrades on': upgradeDirectives,
   'ignores upgrades': '',
   'rejects upgrades': 'if ($http_upgrade) { return 403; }',
 }))
@@ -68,7 +62,7 @@ for (const [title, directives] of Object.entries({
     await Promise.all(['a', 'b'].map((key) => client.put(key, 'x')))
     is((await watch.next()).value.value, 'x')
     is((await client.get('b'))?.value, 'x')
-    is(requests === 0, directives === upgrades)
+    is(requests === 0, directives === upgradeDirectives)
     await client.put('large', 'x'.repeat(500_000))
     is((await client.get('large'))?.value.length, 500_000)
   })

@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { ServiceError, StoreClient } from '@quorate/client'
 import type { Journal } from '@quorate/testkit'
 import { breakConnections } from './broken-connections.ts'
+import type { Setting } from './workload.ts'
 
 const key = 'nemesis/fresh-reads'
 const readPauseMs = 100
@@ -20,15 +21,15 @@ export class FreshReads {
   #revision = 0
   #isClosed = false
 
-  /** @param urls the operator's socket of each node, which no partition cuts */
-  constructor(urls: readonly string[], journal: Journal) {
+  /** @param urls the operator's socket of each node, which no partition cuts. A balancer replaces each */
+  constructor(urls: readonly string[], { journal, balancer }: Setting) {
     breakConnections()
     this.#journal = journal
-    this.#clients = urls.map((url) => new StoreClient({ urls: [url] }))
+    this.#clients = urls.map((url) => new StoreClient({ urls: [balancer?.socketUrl ?? url] }))
     for (const [place, client] of this.#clients.entries()) {
       void this.#repeat(writePauseMs, () => client.put(key, ''))
       void this.#repeat(writePauseMs, () => this.#create(client))
-      void this.#repeat(readPauseMs, () => this.#read(client, place + 1))
+      void this.#repeat(readPauseMs, () => this.#read(client, balancer ? 'A node' : `Node ${place + 1}`))
     }
   }
 
@@ -47,13 +48,13 @@ export class FreshReads {
     return 0
   }
 
-  async #read(client: StoreClient, nodeid: number): Promise<number> {
+  async #read(client: StoreClient, name: string): Promise<number> {
     const before = this.#revision
     const revision = (await client.get(key))?.revision ?? 0
     this.count += 1
     if (revision < before)
       this.#journal.addViolation(
-        `Node ${nodeid} read revision ${revision} of '${key}' after revision ${before}.`,
+        `${name} read revision ${revision} of '${key}' after revision ${before}.`,
       )
     return revision
   }

@@ -8,13 +8,14 @@ import type { StoreStats } from './store/workload.ts'
 const test = clusterTest('nemesis of the store')
 
 test('the history is linearizable, and watches report exactly the changes of their keys', async () => {
-  await runAndJudge<StoreStats>(['--service', 'store', '--minutes', '0.5'], (result, stderr) =>
+  await runAndJudge<StoreStats>(['--service', 'store', '--balancer', '--minutes', '0.5'], (result, stderr) =>
     // Otherwise the run would prove nothing.
     ok(
       result.revision > 10 &&
         result.events > 10 &&
         result.notices > 0 &&
         result.leases > 0 &&
+        result.breaks > 0 &&
         result.watches > 10,
       stderr,
     ),

@@ -1,6 +1,7 @@
 // The parts that all workloads of `npm run nemesis` have in common.
 
 import type { ClusterOptions, CorosyncCluster, Journal, Workload } from '@quorate/testkit'
+import type { Balancer } from './balancer.ts'
 
 export interface Setting<SeededFault extends string = string> {
   readonly cluster: CorosyncCluster
@@ -14,6 +15,8 @@ export interface Setting<SeededFault extends string = string> {
   readonly hasStorage: boolean
   /** True with `--change-voters`. */
   readonly changesVoters: boolean
+  /** `null` without `--balancer`. */
+  readonly balancer: Balancer | null
   readonly seededFault: SeededFault | undefined
 }
 

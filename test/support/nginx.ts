@@ -2,15 +2,37 @@
 
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { listen } from '@quorate/server/internal'
+import { root } from '../../scripts/root.ts'
 import { temporaryFolder } from '../../scripts/temporary-folder.ts'
 import { waitUntil } from './wait-until.ts'
 
 export const hasNginx = spawnSync('nginx', ['-v']).error === undefined
-if (!hasNginx) console.log('Tests with nginx are skipped. Install it: apt-get install nginx-light.')
+if (!hasNginx) console.error('Tests with nginx are skipped. Install it: apt-get install nginx-light.')
+
+/** The lines of docs/websocket.md that let nginx pass upgrades on. */
+export const upgradeDirectives: string = (
+  readFileSync(join(root, 'docs/websocket.md'), 'utf8').match(/proxy_(http_version|set_header) .*/g) ?? []
+).join(' ')
+
+/** Writes a configuration with these directives for HTTP. Returns the arguments with which nginx stays within `folder`. */
+export function configureNginx(folder: string, directives: string): string[] {
+  const kinds = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi']
+  writeFileSync(
+    join(folder, 'conf'),
+    `daemon off; master_process off; pid ${folder}/pid; error_log stderr;
+     events {}
+     http {
+       access_log off;
+       ${kinds.map((kind) => `${kind}_temp_path ${folder}/${kind};`).join(' ')}
+       ${directives}
+     }`,
+  )
+  return ['-p', folder, '-e', 'stderr', '-c', join(folder, 'conf')]
+}
 
 export class Nginx implements AsyncDisposable {
   readonly url: string
@@ -19,18 +41,11 @@ export class Nginx implements AsyncDisposable {
 
   private constructor(port: number, target: string, location: string, directives: string) {
     this.url = `http://127.0.0.1:${port}${location.slice(0, -1)}`
-    const kinds = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi']
-    writeFileSync(
-      join(this.#folder, 'conf'),
-      `daemon off; master_process off; pid ${this.#folder}/pid; error_log stderr;
-       events {}
-       http {
-         access_log off; gzip on; gzip_proxied any; gzip_min_length 1; gzip_types *;
-         ${kinds.map((kind) => `${kind}_temp_path ${this.#folder}/${kind};`).join(' ')}
-         server { listen 127.0.0.1:${port}; location ${location} { proxy_pass ${target}; ${directives} } }
-       }`,
+    const options = configureNginx(
+      this.#folder,
+      `gzip on; gzip_proxied any; gzip_min_length 1; gzip_types *;
+       server { listen 127.0.0.1:${port}; location ${location} { proxy_pass ${target}; ${directives} } }`,
     )
-    const options = ['-p', this.#folder, '-e', 'stderr', '-c', join(this.#folder, 'conf')]
     this.#process = spawn('nginx', options, { stdio: 'inherit' })
   }
 

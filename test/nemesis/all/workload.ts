@@ -171,7 +171,7 @@ class AllWorkload implements Workload<AllStats> {
         '--operator',
         this.#sockets[node.id - 1] as string,
         '--job-kinds',
-        'command',
+        'command,handler',
         '--drain-timeout',
         '10',
       ],

@@ -1,6 +1,8 @@
 // The scheduled jobs, one for each policy, and the record that their commands write outside of the cluster.
 
-import type { JobSpec } from '@quorate/client'
+import { appendFileSync, readFileSync } from 'node:fs'
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Handler, JobSpec } from '@quorate/client'
 
 /** Behaviour of a command. */
 interface Script {
@@ -28,6 +30,26 @@ for _ in $(seq ${Math.ceil(seconds * beatsPerSecond)}); do sleep ${1 / beatsPerS
 code=$((${code}))
 say "$code"
 exit "$code"`
+
+/** Returns the seconds since the host booted. The commands record their times in the same way. */
+export const uptimeS = (): number => Number.parseFloat(readFileSync('/proc/uptime', 'utf8'))
+
+/** Returns the handler `work`, which appends the same lines as a command. Its input is its duration in seconds. */
+export const createHandler =
+  (record: string): Handler =>
+  async ({ job, run, attempt, token, dueMs, node, input, signal }) => {
+    const say = (what: string): void => {
+      const fields = [job, run, attempt, token, new Date(dueMs).toISOString(), node, uptimeS(), what]
+      signal.throwIfAborted()
+      appendFileSync(record, `${fields.join(' ')}\n`)
+    }
+    say('begins')
+    for (let beat = 0; beat < input * beatsPerSecond; beat++) {
+      await sleep(1000 / beatsPerSecond)
+      say('works')
+    }
+    say('0')
+  }
 
 /**
  * Lets a command outlive its lease, by hiding it from the launcher that would kill it. The launcher finds processes by
@@ -73,6 +95,8 @@ const jobs: Readonly<Record<string, JobSpec>> = {
   },
   everywhere: { cron: '*/10 * * * * *', nodes: 'every', command: quick },
   steady: { every: '5s', command: quick },
+  'handler-quick': { cron: '*/5 * * * * *', handler: 'work', input: 0.2 },
+  'handler-slow': { cron: '*/10 * * * * *', overlap: 'queue', handler: 'work', input: 13 },
 }
 
 export const jobNames: readonly string[] = Object.keys(jobs)
@@ -82,7 +106,7 @@ export const plannedJobs = (record: string): ReadonlyMap<string, JobSpec> =>
   new Map(
     Object.entries(jobs).map(([name, spec]) => [
       name,
-      { ...spec, keepRuns: 1000, env: { [recordVariable]: record } },
+      { ...spec, keepRuns: 1000, ...(spec.command && { env: { [recordVariable]: record } }) },
     ]),
   )
 

@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { ClusterNode } from '@quorate/testkit'
 import { type ServiceOptions, ServiceProcess } from '../../support/service-process.ts'
 import type { Clock } from '../clocks.ts'
+import { uptimeS } from './jobs.ts'
 import { nodeTag } from './long-jobs.ts'
 import type { Suspension } from './verdict.ts'
 
@@ -27,7 +28,7 @@ export class NodeService extends ServiceProcess {
     super(node, {
       ...options,
       storage: join(folder, 'storage'),
-      options: ['--operator', socket, '--job-kinds', 'command', '--job-tags', nodeTag(node.id)],
+      options: ['--operator', socket, '--job-kinds', 'command,handler', '--job-tags', nodeTag(node.id)],
       ...clock.options,
     })
     this.url = `unix:${socket}`
@@ -44,9 +45,6 @@ export class NodeService extends ServiceProcess {
     this.suspensions.push({ node: this.#node.id, beginS, endS: uptimeS() })
   }
 }
-
-/** Returns the seconds since the host booted. The commands of the jobs record their times in the same way. */
-const uptimeS = (): number => Number.parseFloat(readFileSync('/proc/uptime', 'utf8'))
 
 function signal(pids: readonly number[], name: NodeJS.Signals): void {
   for (const pid of pids)

@@ -16,7 +16,7 @@ import { reportTo } from '../../support/service-process.ts'
 import { Clocks, hourMs } from '../clocks.ts'
 import { FreshReads } from '../fresh-reads.ts'
 import { formatHistory, type Setting, type WorkloadKind } from '../workload.ts'
-import { attemptsIn, plannedJobs, type RecordedAttempt, withoutLease } from './jobs.ts'
+import { attemptsIn, createHandler, plannedJobs, type RecordedAttempt, withoutLease } from './jobs.ts'
 import { LongJobs } from './long-jobs.ts'
 import { NodeService } from './node-service.ts'
 import { judge, judgeTimes, type PlannedJob, type Suspension } from './verdict.ts'
@@ -26,7 +26,7 @@ import { judge, judgeTimes, type PlannedJob, type Suspension } from './verdict.t
  * therefore report violations.
  */
 const seededFaults = {
-  'deaf-workers': (spec: JobSpec): JobSpec => ({ ...spec, command: withoutLease(`${spec.command}`) }),
+  'deaf-workers': (spec: JobSpec): JobSpec => spec.command === undefined ? spec : { ...spec, command: withoutLease(`${spec.command}`) },
   'repeated-runs': (spec: JobSpec): JobSpec => ({ ...spec, whenLost: 'retry' }),
   'skipped-runs': (spec: JobSpec): JobSpec => ({ ...spec, missed: 'skip' }),
 } as const
@@ -42,6 +42,8 @@ export interface JobStats {
    * their lower fencing tokens.
    */
   readonly overlaps: number
+  /** Number of attempts that handlers have finished. */
+  readonly handled: number
 }
 
 export const jobs: WorkloadKind<SeededFault> = {
@@ -63,6 +65,9 @@ export class JobWorkload implements Workload<JobStats> {
   /** One client for each node. */
   protected readonly clients: readonly JobClient[]
   readonly #clocks: Clocks
+  /** Two applications with handlers. They stop when `#stopping` fires. */
+  readonly #applications: readonly JobClient[]
+  readonly #stopping = new AbortController()
   #nudges: NodeJS.Timeout | undefined
   readonly #setting: Setting<SeededFault>
   readonly #record: string
@@ -84,9 +89,15 @@ export class JobWorkload implements Workload<JobStats> {
     this.#record = join(setting.folder, 'record')
     writeFileSync(this.#record, '')
     this.clients = urls.map((url) => new JobClient({ urls: [url] }))
+    const ways = setting.balancer ? [setting.balancer.socketUrl] : urls
+    this.#applications = [ways, ways.toReversed()].map((urls) => new JobClient({ urls }))
   }
 
   async start(): Promise<void> {
+    for (const application of this.#applications)
+      application
+        .work({ work: createHandler(this.#record) }, this.#stopping.signal)
+        .catch((error) => this.#setting.journal.addViolation(`An application has stopped working: ${error}`))
     this.#scheduled = await this.#scheduleJobs()
     // If the clocks start an hour behind, the jobs now miss that hour.
     if (this.#clocks.aheadMs <= -hourMs) await this.#turnClocks(hourMs)
@@ -117,7 +128,8 @@ export class JobWorkload implements Workload<JobStats> {
 
   async close(): Promise<void> {
     clearInterval(this.#nudges)
-    for (const client of this.clients) await client.close()
+    this.#stopping.abort()
+    for (const client of [...this.clients, ...this.#applications]) await client.close()
   }
 
   findings(): Findings<JobStats> {
@@ -125,10 +137,12 @@ export class JobWorkload implements Workload<JobStats> {
     for (const { status } of this.#history) runs[status] = (runs[status] ?? 0) + 1
     const attempts = this.#attempts
     const overlaps = attempts.filter(({ overlapsNext }) => overlapsNext).length
+    const handled = attempts.filter(({ job, code }) => job.startsWith('handler-') && code === 0).length
     return {
-      stats: { runs, attempts: attempts.length, overlaps },
+      stats: { runs, attempts: attempts.length, overlaps, handled },
       summary: {
         Attempts: `${attempts.length}; ${overlaps} of them went on after the next attempt had begun`,
+        Handlers: `${handled} attempts finished`,
         Runs: listCounts(runs),
       },
     }
@@ -239,7 +253,7 @@ class WithOwnServices extends JobWorkload {
     const nemesis = new Nemesis(cluster, { seed, journal, durable: true, longMs: longFaultMs, serviceOn })
     const urls = nemesis.services.map(({ url }) => url)
     super(setting, nemesis, urls, clocks)
-    this.#reads = new FreshReads(urls, journal)
+    this.#reads = new FreshReads(urls, setting)
     this.#setting = setting
   }
 

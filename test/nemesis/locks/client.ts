@@ -28,7 +28,7 @@ const sliceMs = 15_000
 /** Returns the names of the locks that clients use at this time. */
 const locksAt = (atMs: number): string[] => names.map((name) => `${Math.floor(atMs / sliceMs)}/${name}`)
 
-const { name, seed, urls, isDeaf } = JSON.parse(process.argv[2] ?? '') as ClientSettings
+const { name, seed, urls, ownUrl, isDeaf } = JSON.parse(process.argv[2] ?? '') as ClientSettings
 breakConnections()
 const client = new LockClient({ urls, responseTimeoutMs: 500 })
 let isResting = false
@@ -140,7 +140,7 @@ const working = Array.from({ length: sessionsAtOnce }, work)
 async function perform(order: Order): Promise<readonly string[]> {
   isResting = true
   await Promise.all(working)
-  return order === 'rest' ? [] : examine(urls[0] as string)
+  return order === 'rest' ? [] : examine(ownUrl)
 }
 
 process.on('disconnect', () => process.exit())

@@ -4,26 +4,33 @@ import type { ChildProcessWithoutNullStreams } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
 import type { Bystander, Bystanders, ClusterNode, Nemesis } from '@quorate/testkit'
 import { port, program, type ServiceProcess } from '../../support/service-process.ts'
+import type { Balancer } from '../balancer.ts'
 
 const timeoutMs = 60_000
 
-/** Each host has two commands. One asks its own node first. The other asks the next node, which may then fail. */
+/**
+ * Each host has two commands. One asks its own node first. The other asks the next node, which may then fail. If there is
+ * a balancer, both know only that.
+ */
 export class LockedCommands implements Bystanders {
   readonly #nodes: readonly ClusterNode[]
   readonly #nemesis: Nemesis<ServiceProcess>
+  readonly #balancer: Balancer | null
   readonly #options: readonly string[]
   #commands: LockedCommand[] = []
 
   /** @param options further options of `quorate lock run` */
-  constructor(nodes: readonly ClusterNode[], nemesis: Nemesis<ServiceProcess>, options: readonly string[]) {
+  constructor(nodes: readonly ClusterNode[], nemesis: Nemesis<ServiceProcess>, balancer: Balancer | null, options: readonly string[]) {
     this.#nodes = nodes
     this.#nemesis = nemesis
+    this.#balancer = balancer
     this.#options = options
   }
 
   async begin(): Promise<void> {
     const nodes = this.#nodes
-    const from = (first: number) => [...nodes.slice(first), ...nodes.slice(0, first)]
+    const urls = this.#balancer ? [this.#balancer.url] : nodes.map(({ address }) => `http://${address}:${port}`)
+    const from = (first: number) => [...urls.slice(first), ...urls.slice(0, first)]
     this.#commands = nodes.flatMap((node, place) =>
       [place, place + 1].map((first) => new LockedCommand(node, from(first), this.#options)),
     )
@@ -61,12 +68,11 @@ class LockedCommand {
   readonly #args: readonly string[]
   #child: ChildProcessWithoutNullStreams | null = null
 
-  /** @param asked the nodes in the order in which the command asks them */
-  constructor(node: ClusterNode, asked: readonly ClusterNode[], options: readonly string[]) {
-    const urls = asked.flatMap(({ address }) => ['--url', `http://${address}:${port}`])
+  /** @param urls in the order in which the command asks them */
+  constructor(node: ClusterNode, urls: readonly string[], options: readonly string[]) {
     this.#node = node
-    this.#name = `a locked command that first asked node ${asked[0]?.id}`
-    this.#args = [...urls, ...options, '--', 'sh', '-c', 'echo; cat']
+    this.#name = `a locked command that first asked ${urls[0]}`
+    this.#args = [...urls.flatMap((url) => ['--url', url]), ...options, '--', 'sh', '-c', 'echo; cat']
     this.start()
   }
 

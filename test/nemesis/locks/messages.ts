@@ -7,8 +7,10 @@ import type { LockInput } from '@quorate/testkit'
 export interface ClientSettings {
   readonly name: string
   readonly seed: number
-  /** URLs of the nodes. The first is the node on which the client runs. */
+  /** URLs of the nodes, or of their balancer. */
   readonly urls: readonly string[]
+  /** URL of the node on which the client runs. */
+  readonly ownUrl: string
   /** Whether the client goes on using a resource after it has lost the lock. Set by `--fault deaf-clients`. */
   readonly isDeaf: boolean
 }

@@ -109,14 +109,15 @@ export class LockWorkload implements Workload<LockStats> {
     return formatHistory(this.#history.operations)
   }
 
-  /** Starts a client that prefers its own node. */
+  /** Starts a client that prefers its own node, or knows only the balancer. */
   #startClient(nodeid: number): ClientProcess {
-    const { cluster, journal, seed, seededFault } = this.#setting
+    const { cluster, journal, seed, balancer, seededFault } = this.#setting
     const { nodes } = cluster
     const addresses = [...nodes.slice(nodeid), ...nodes.slice(0, nodeid - 1)].map(({ address }) => address)
-    const urls = ['127.0.0.1', ...addresses].map((host) => `http://${host}:${port}`)
+    const ownUrl = `http://127.0.0.1:${port}`
+    const urls = balancer ? [balancer.url] : [ownUrl, ...addresses.map((host) => `http://${host}:${port}`)]
     const name = `client ${nodeid}.${++this.#clients}`
-    const settings = { name, seed: seed + this.#clients, urls, isDeaf: seededFault === 'deaf-clients' }
+    const settings = { name, seed: seed + this.#clients, urls, ownUrl, isDeaf: seededFault === 'deaf-clients' }
     return new ClientProcess(
       cluster.node(nodeid),
       settings,
@@ -160,7 +161,7 @@ class WithBystanders extends LockWorkload {
     super(setting, new Nemesis(cluster, { seed, journal, durable: true, serviceOn }))
     this.#setting = setting
     const urls = cluster.nodes.map((node) => `unix:${socketOf(node)}`)
-    this.#reads = new FreshReads(urls, journal)
+    this.#reads = new FreshReads(urls, setting)
   }
 
   override async start(): Promise<void> {
@@ -185,9 +186,9 @@ class WithBystanders extends LockWorkload {
   }
 
   #playSingleFault(): Promise<void> {
-    const { cluster, seededFault } = this.#setting
+    const { cluster, balancer, seededFault } = this.#setting
     const options = seededFault === 'short-sessions' ? ['--ttl', '2'] : []
-    const commands = new LockedCommands(cluster.nodes, this.nemesis, options)
+    const commands = new LockedCommands(cluster.nodes, this.nemesis, balancer, options)
     return this.nemesis.playSingle(commands, longFaultMs, (each) => each.isReady())
   }
 }

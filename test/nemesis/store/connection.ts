@@ -18,10 +18,13 @@ export class Connection {
   readonly #client: Client
   readonly #own: StoreClient
 
-  /** @param socket path of the operator's socket. Partitions do not cut it, so clients also reach a minority */
-  constructor(socket: string) {
+  /**
+   * @param socket path of the operator's socket. Partitions do not cut it, so clients also reach a minority
+   * @param ownUrl URL for our own client
+   */
+  constructor(socket: string, ownUrl = `unix:${socket}`) {
     breakConnections()
-    this.#own = new StoreClient({ urls: [`unix:${socket}`], deadlineMs })
+    this.#own = new StoreClient({ urls: [ownUrl], deadlineMs })
     this.#client = new Client(`unix:${socket}`, credentials.createInsecure(), {
       'grpc.enable_retries': 0,
       'grpc.initial_reconnect_backoff_ms': reconnectMs,

@@ -15,12 +15,13 @@ import {
   seededFaults,
 } from '../../../services/store/seeded-faults/preload.ts'
 import { reportTo, ServiceProcess } from '../../support/service-process.ts'
-import { describeBreaks } from '../broken-connections.ts'
+import { countBreaks, describeBreaks } from '../broken-connections.ts'
 import { type Clock, Clocks } from '../clocks.ts'
 import { formatHistory, formatLines, type Setting, type WorkloadKind } from '../workload.ts'
 import { type ClientOptions, Clients, root } from './clients.ts'
 import { Connection } from './connection.ts'
 import { leasedPrefix } from './model.ts'
+import { OwnWatch } from './own-watch.ts'
 import { judge, type Recorded } from './verdict.ts'
 
 export interface StoreStats {
@@ -34,6 +35,8 @@ export interface StoreStats {
   readonly leases: number
   /** Number of notices of progress. */
   readonly notices: number
+  /** Number of connections of our client that were broken on purpose. */
+  readonly breaks: number
 }
 
 export const store: WorkloadKind<SeededFault> = {
@@ -82,6 +85,7 @@ interface StoreOptions extends Omit<ClientOptions, 'seed'> {
   readonly sockets: readonly string[]
 }
 
+const finalCheck = 'the final check'
 const finalWatchMs = 10_000
 
 export class StoreWorkload implements Workload<StoreStats> {
@@ -90,17 +94,19 @@ export class StoreWorkload implements Workload<StoreStats> {
   readonly #first: number
   readonly #connections: readonly Connection[]
   readonly #clients: Clients
+  readonly #ownWatch: OwnWatch
   #hasRecovered = false
 
   constructor(setting: Setting, nemesis: Nemesis<ControlledProcess>, { sockets, ...options }: StoreOptions) {
-    const { journal, seed } = setting
+    const { journal, seed, balancer } = setting
     this.nemesis = nemesis
     this.#setting = setting
     this.#first = options.first
-    this.#connections = sockets.map((socket) => new Connection(socket))
-    this.#clients = new Clients(this.#connections, { ...options, seed }, ({ message }) =>
-      journal.addViolation(message),
-    )
+    this.#connections = sockets.map((socket) => new Connection(socket, balancer?.socketUrl))
+    const onFailure = ({ message }: Error): void => journal.addViolation(message)
+    this.#clients = new Clients(this.#connections, { ...options, seed }, onFailure)
+    const urls = balancer ? [balancer.socketUrl] : sockets.map((socket) => `unix:${socket}`)
+    this.#ownWatch = new OwnWatch(urls, root, onFailure)
   }
 
   /** From now on, only the clients of other nodes work. */
@@ -113,8 +119,9 @@ export class StoreWorkload implements Workload<StoreStats> {
     this.#clients.operations.push(operation)
   }
 
-  start(): Promise<void> {
-    return this.#untilAllRespond()
+  async start(): Promise<void> {
+    await this.#untilAllRespond()
+    await this.#untilWatched(this.#first)
   }
 
   async beforeEpisode(episode: number): Promise<void> {
@@ -140,10 +147,11 @@ export class StoreWorkload implements Workload<StoreStats> {
     for (const { id } of this.#setting.cluster.nodes) {
       let from = this.#first + 1
       await this.nemesis.ask(`a watch at node ${id} to report all revisions`, async () => {
-        from = await clients.watch({ name: 'the final check', prefix: root, from }, id, finalWatchMs, hasAll)
+        from = await clients.watch({ name: finalCheck, prefix: root, from }, id, finalWatchMs, hasAll)
         return hasAll(from) || undefined
       })
     }
+    await this.#untilWatched(clients.revision)
     this.#hasRecovered = true
   }
 
@@ -151,10 +159,14 @@ export class StoreWorkload implements Workload<StoreStats> {
     // Without the final watches, revisions may be unknown. The journal says why these watches are missing.
     if (!this.#hasRecovered) return
     const { operations, watches } = this.#clients
-    this.#setting.journal.violations.push(...judge(operations, watches, this.#first).slice(0, 10))
+    this.#setting.journal.violations.push(
+      ...judge(operations, watches, this.#first).slice(0, 10),
+      ...this.#ownWatch.judge(watches.filter(({ name }) => name === `${finalCheck} at node 1`)),
+    )
   }
 
   async close(): Promise<void> {
+    this.#ownWatch.close()
     await this.#clients.stop()
     for (const connection of this.#connections) connection.close()
   }
@@ -173,7 +185,7 @@ export class StoreWorkload implements Workload<StoreStats> {
     )
     const leases = new Set(expired).size
     return {
-      stats: { responded, pending, revision, watches: watches.length, events, leases, notices },
+      stats: { responded, pending, revision, watches: watches.length, events, leases, notices, breaks: countBreaks() },
       summary: {
         Operations: `${responded} answered, ${pending} not; ${revision} revisions; ${leases} leases expired`,
         Connections: describeBreaks(),
@@ -184,6 +196,13 @@ export class StoreWorkload implements Workload<StoreStats> {
 
   evidence(): Record<string, string> {
     return { ...formatHistory(this.#clients.operations), 'watches.jsonl': formatLines(this.#clients.watches) }
+  }
+
+  #untilWatched(revision: number): Promise<void> {
+    return this.nemesis.untilWorking(
+      `the watch of our client to reach revision ${revision}`,
+      () => this.#ownWatch.revision >= revision,
+    )
   }
 
   async #untilAllRespond(): Promise<void> {

@@ -1,14 +1,17 @@
+import type { ChildProcess } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { writeFileSync } from 'node:fs'
 import { type CorosyncConf, formatCorosyncConf } from '@quorate/cmap-config'
 import { clusterUnavailable } from './availability.ts'
 import {
+  addressOf,
   authkeyFile,
   type ConfOptions,
   confFile,
   corosyncConf,
   isQuorum,
   nodesMax,
+  switchId,
 } from './corosync-files.ts'
 import { completeImpairment, Impairer, type Impairment, type Traffic } from './impairment.ts'
 import { Network } from './network.ts'
@@ -50,12 +53,20 @@ export interface WaitOptions {
 export class CorosyncCluster {
   /** All nodes, in order of nodeid. */
   readonly nodes: readonly ClusterNode[]
+  /** A place for a process such as a load balancer. No partition or impairment separates it from a node. */
+  readonly switch: {
+    /** The IPv4 address at which the nodes reach it. */
+    readonly address: string
+    /** Starts a process there, as `ClusterNode.spawn` does. */
+    spawn(command: string, args: readonly string[]): ChildProcess
+  }
   readonly #network: Network
   readonly #impairer: Impairer
   #closing: Promise<void> | undefined
 
   private constructor(network: Network) {
     this.#network = network
+    this.switch = { address: addressOf(switchId), spawn: (...given) => network.switch.spawn(...given) }
     this.#impairer = new Impairer(network)
     this.nodes = [...network.nodes].map(([id, namespace]) => new ClusterNode(id, namespace))
   }
