@@ -247,7 +247,7 @@ export const scenarios: Readonly<Record<string, () => Promise<void>>> = {
     },
   ),
 
-  'a balancer that still has a dead node causes no warning about WebSockets': scenario(
+  'after a balancer has led a handshake to a dead node, the client soon has a WebSocket, without a warning': scenario(
     [{ way: 'balancer' }],
     async (scene) => {
       const { cluster } = scene
@@ -255,11 +255,18 @@ export const scenarios: Readonly<Record<string, () => Promise<void>>> = {
       const { healthy } = cluster.balancer
       await cluster.closeService(3)
       await cluster.clock.advance(10_000)
-      for (const first of healthy.keys()) {
-        cluster.balancer.healthy = healthy
-        await using store = new StoreClient({ ...scene.options, warn: (line) => warnings.push(line) })
-        assert.equal(await scene.attempt(() => store.put(`${first}`, '')), 'ok')
+      const stores = healthy.map(() => new StoreClient({ ...scene.options, warn: (line) => warnings.push(line) }))
+      const putAll = async (): Promise<void> => {
+        for (const store of stores) assert.equal(await scene.attempt(() => store.put('a', '')), 'ok')
       }
+      cluster.balancer.healthy = healthy
+      await putAll()
+      await cluster.clock.advance(3_000)
+      await putAll()
+      await cluster.clock.advance(100)
+      // Only open WebSockets still pass the balancer.
+      cluster.balancer.failure = 404
+      await putAll()
       assert.deepEqual(warnings, [])
     },
   ),

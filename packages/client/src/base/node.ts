@@ -31,8 +31,8 @@ export interface NodeRequest extends Request {
 /** Three times the interval of a stream's heartbeats. */
 export const defaultSilenceMs = 15_000
 
-/** While calls use HTTP, the client tries to open a WebSocket at this interval, in milliseconds. */
-const upgradeRetryMs = 60_000
+/** While calls use HTTP, the client tries to open a WebSocket at an interval that doubles from `least` to `most`. */
+const upgradeRetryMs = { least: 1_000, most: 60_000 }
 
 export class Node {
   readonly url: string
@@ -46,6 +46,7 @@ export class Node {
   #webSocket: WebSocketChannel | null = null
   /** `null` while calls use the WebSocket. Otherwise, the time of the next attempt to open one. */
   #upgradeAtMs: number | null
+  #upgradeRetryMs = upgradeRetryMs.least
 
   /**
    * @param url `http://10.0.0.1:8090`, or `unix:/run/quorate/operator` for the operator's socket on this host
@@ -61,6 +62,7 @@ export class Node {
       doubted: (channel) => void this.#fallBack(channel),
       opened: () => {
         this.#upgradeAtMs = null
+        this.#upgradeRetryMs = upgradeRetryMs.least
       },
     }
     this.#tls = credentials.current.tls
@@ -135,7 +137,7 @@ export class Node {
     if (this.#upgradeAtMs === null)
       return this.#webSocket?.isRetired === false ? this.#webSocket : this.#upgrade()
     if (performance.now() >= this.#upgradeAtMs) {
-      this.#upgradeAtMs = performance.now() + upgradeRetryMs
+      this.#upgradeAtMs = performance.now() + this.#upgradeRetryMs
       this.#upgrade()
     }
     return this.#http
@@ -164,15 +166,17 @@ export class Node {
       else this.#http.send(attempt)
   }
 
-  /** Behind a balancer, one node may be slow or down. That is worth a warning only if it happens twice in a row. */
+  /** Behind a balancer, one node may be slow or down. That is worth a warning only if it keeps happening. */
   #preferHttp({ closedBy: reason, lacksNode }: WebSocketChannel): void {
-    if ((reason !== null && !lacksNode) || this.#upgradeAtMs !== null) {
+    const { most } = upgradeRetryMs
+    this.#upgradeRetryMs = reason === null || lacksNode ? Math.min(2 * this.#upgradeRetryMs, most) : most
+    if (this.#upgradeRetryMs === most) {
       const advice = 'Let your proxy pass the upgrade on, or set webSocket: false'
       this.#warn?.(
         `${this.url} opens no WebSocket (${reason ?? 'no response'}), so calls use HTTP, which is slower. ${advice}`,
       )
       this.#warn = null
     }
-    this.#upgradeAtMs = performance.now() + upgradeRetryMs
+    this.#upgradeAtMs = performance.now() + this.#upgradeRetryMs
   }
 }
