@@ -93,7 +93,16 @@ const cli = createCli(
         ? undefined
         : faultParser<string>(workloads[service].seededFaults)(options.fault)
     requireCluster(hasBalancer)
-    const run = { service, durationMs: minutes * 60_000, seed, nodes, storage, changesVoters, hasBalancer, fault }
+    const run = {
+      service,
+      durationMs: minutes * 60_000,
+      seed,
+      nodes,
+      storage,
+      changesVoters,
+      hasBalancer,
+      fault,
+    }
     await runAndReport(run, keep === true, json === true)
   })
 
@@ -116,7 +125,9 @@ function requireCluster(hasBalancer: boolean): void {
 async function runAndReport(options: NemesisOptions, keep: boolean, json: boolean): Promise<void> {
   const { service, seed, nodes, storage, changesVoters, hasBalancer, durationMs, fault } = options
   const what = service === 'registers' ? `registers ${storage ? 'with' : 'without'} storage` : service
-  console.log(`Seed ${seed}, ${nodes} nodes, ${what}${hasBalancer ? ' behind a balancer' : ''}, ${durationMs / 60_000} min.`)
+  console.log(
+    `Seed ${seed}, ${nodes} nodes, ${what}${hasBalancer ? ' behind a balancer' : ''}, ${durationMs / 60_000} min.`,
+  )
   const kind: WorkloadKind = workloads[service]
   const setting = {
     seed,

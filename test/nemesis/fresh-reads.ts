@@ -53,9 +53,7 @@ export class FreshReads {
     const revision = (await client.get(key))?.revision ?? 0
     this.count += 1
     if (revision < before)
-      this.#journal.addViolation(
-        `${name} read revision ${revision} of '${key}' after revision ${before}.`,
-      )
+      this.#journal.addViolation(`${name} read revision ${revision} of '${key}' after revision ${before}.`)
     return revision
   }
 

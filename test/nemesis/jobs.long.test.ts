@@ -8,9 +8,11 @@ import { runAndJudge } from './program.ts'
 const test = clusterTest('nemesis of jobs')
 
 test('every job runs as its policy says', async () => {
-  await runAndJudge<JobStats>(['--service', 'jobs', '--balancer', '--minutes', '0.3'], ({ runs, handled, bystanders }, stderr) =>
-    // If no job had succeeded, or no bystander was judged, the nemesis would prove nothing.
-    ok((runs['succeeded'] ?? 0) > 0 && handled > 0 && bystanders.judged >= 4, stderr),
+  await runAndJudge<JobStats>(
+    ['--service', 'jobs', '--balancer', '--minutes', '0.3'],
+    ({ runs, handled, bystanders }, stderr) =>
+      // If no job had succeeded, or no bystander was judged, the nemesis would prove nothing.
+      ok((runs['succeeded'] ?? 0) > 0 && handled > 0 && bystanders.judged >= 4, stderr),
   )
 })
 

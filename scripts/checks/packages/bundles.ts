@@ -48,7 +48,13 @@ export async function checkEsbuild(tarballs: readonly string[]): Promise<void> {
   const project = await createProject(tarballs)
   const contents = "import { call } from './call.js'; process.stdout.write(await call(process.argv[2]))"
   const outfile = join(temporaryFolder('bundled'), 'main.mjs')
-  await build({ stdin: { contents, resolveDir: project }, bundle: true, format: 'esm', platform: 'node', outfile })
+  await build({
+    stdin: { contents, resolveDir: project },
+    bundle: true,
+    format: 'esm',
+    platform: 'node',
+    outfile,
+  })
   await checkCalls((url) => run(process.execPath, [outfile, url]))
 }
 

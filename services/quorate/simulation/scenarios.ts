@@ -247,15 +247,16 @@ export const scenarios: Readonly<Record<string, () => Promise<void>>> = {
     },
   ),
 
-  'after a balancer has led a handshake to a dead node, the client soon has a WebSocket, without a warning': scenario(
-    [{ way: 'balancer' }],
-    async (scene) => {
+  'after a balancer has led a handshake to a dead node, the client soon has a WebSocket, without a warning':
+    scenario([{ way: 'balancer' }], async (scene) => {
       const { cluster } = scene
       const warnings: string[] = []
       const { healthy } = cluster.balancer
       await cluster.closeService(3)
       await cluster.clock.advance(10_000)
-      const stores = healthy.map(() => new StoreClient({ ...scene.options, warn: (line) => warnings.push(line) }))
+      const stores = healthy.map(
+        () => new StoreClient({ ...scene.options, warn: (line) => warnings.push(line) }),
+      )
       const putAll = async (): Promise<void> => {
         for (const store of stores) assert.equal(await scene.attempt(() => store.put('a', '')), 'ok')
       }
@@ -268,8 +269,7 @@ export const scenarios: Readonly<Record<string, () => Promise<void>>> = {
       cluster.balancer.failure = 404
       await putAll()
       assert.deepEqual(warnings, [])
-    },
-  ),
+    }),
 
   'behind round robin, a handler starts once, and survives resets': scenario(
     behind('balancer'),

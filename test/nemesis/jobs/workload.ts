@@ -26,7 +26,8 @@ import { judge, judgeTimes, type PlannedJob, type Suspension } from './verdict.t
  * therefore report violations.
  */
 const seededFaults = {
-  'deaf-workers': (spec: JobSpec): JobSpec => spec.command === undefined ? spec : { ...spec, command: withoutLease(`${spec.command}`) },
+  'deaf-workers': (spec: JobSpec): JobSpec =>
+    spec.command === undefined ? spec : { ...spec, command: withoutLease(`${spec.command}`) },
   'repeated-runs': (spec: JobSpec): JobSpec => ({ ...spec, whenLost: 'retry' }),
   'skipped-runs': (spec: JobSpec): JobSpec => ({ ...spec, missed: 'skip' }),
 } as const

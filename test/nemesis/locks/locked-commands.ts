@@ -20,7 +20,12 @@ export class LockedCommands implements Bystanders {
   #commands: LockedCommand[] = []
 
   /** @param options further options of `quorate lock run` */
-  constructor(nodes: readonly ClusterNode[], nemesis: Nemesis<ServiceProcess>, balancer: Balancer | null, options: readonly string[]) {
+  constructor(
+    nodes: readonly ClusterNode[],
+    nemesis: Nemesis<ServiceProcess>,
+    balancer: Balancer | null,
+    options: readonly string[],
+  ) {
     this.#nodes = nodes
     this.#nemesis = nemesis
     this.#balancer = balancer
@@ -29,7 +34,9 @@ export class LockedCommands implements Bystanders {
 
   async begin(): Promise<void> {
     const nodes = this.#nodes
-    const urls = this.#balancer ? [this.#balancer.url] : nodes.map(({ address }) => `http://${address}:${port}`)
+    const urls = this.#balancer
+      ? [this.#balancer.url]
+      : nodes.map(({ address }) => `http://${address}:${port}`)
     const from = (first: number) => [...urls.slice(first), ...urls.slice(0, first)]
     this.#commands = nodes.flatMap((node, place) =>
       [place, place + 1].map((first) => new LockedCommand(node, from(first), this.#options)),

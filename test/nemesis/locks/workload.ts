@@ -117,7 +117,13 @@ export class LockWorkload implements Workload<LockStats> {
     const ownUrl = `http://127.0.0.1:${port}`
     const urls = balancer ? [balancer.url] : [ownUrl, ...addresses.map((host) => `http://${host}:${port}`)]
     const name = `client ${nodeid}.${++this.#clients}`
-    const settings = { name, seed: seed + this.#clients, urls, ownUrl, isDeaf: seededFault === 'deaf-clients' }
+    const settings = {
+      name,
+      seed: seed + this.#clients,
+      urls,
+      ownUrl,
+      isDeaf: seededFault === 'deaf-clients',
+    }
     return new ClientProcess(
       cluster.node(nodeid),
       settings,

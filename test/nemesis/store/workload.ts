@@ -185,7 +185,16 @@ export class StoreWorkload implements Workload<StoreStats> {
     )
     const leases = new Set(expired).size
     return {
-      stats: { responded, pending, revision, watches: watches.length, events, leases, notices, breaks: countBreaks() },
+      stats: {
+        responded,
+        pending,
+        revision,
+        watches: watches.length,
+        events,
+        leases,
+        notices,
+        breaks: countBreaks(),
+      },
       summary: {
         Operations: `${responded} answered, ${pending} not; ${revision} revisions; ${leases} leases expired`,
         Connections: describeBreaks(),

@@ -89,7 +89,8 @@ test('a connection that breaks within a frame is reported', async () => {
 })
 
 test('an upgrade without the right accept key is rejected', async () => {
-  const head = 'HTTP/1.1 101 Switching\r\nconnection: upgrade\r\nupgrade: websocket\r\nsec-websocket-accept: old'
+  const head =
+    'HTTP/1.1 101 Switching\r\nconnection: upgrade\r\nupgrade: websocket\r\nsec-websocket-accept: old'
   using ends = await open(
     createServer().on('upgrade', (_, socket) => socket.end(`${head}\r\n\r\n\x81\x01x`, 'latin1')),
   )
@@ -110,11 +111,15 @@ for (const status of [403, 502])
     const { now } = performance
     let minutes = 0
     const askEachMinute = (isDone: () => boolean) =>
-      waitUntil(async () => {
-        minutes += 1
-        await ask()
-        return isDone()
-      }, '', 1_000 * 61_000)
+      waitUntil(
+        async () => {
+          minutes += 1
+          await ask()
+          return isDone()
+        },
+        '',
+        1_000 * 61_000,
+      )
     performance.now = () => now.call(performance) + minutes * 61_000
     try {
       for (const response of await Promise.all([ask(), ask(), ask()])) equal(response.body, { result: 1 })

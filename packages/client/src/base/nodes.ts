@@ -180,7 +180,8 @@ export class Nodes {
         if (verdict !== 'again' && !isRenewed && !signal?.aborted && !this.#isClosed) {
           const rounds = this.#moveOn(ended, verdict === 'elsewhere', retries, policy)
           if (this.#isOver(rounds, retries, startMs, endMs)) return response ?? this.#giveUp(retries, outcome)
-          if (!(policy.isUrgent && ended.result instanceof Silence)) await this.#pause(rounds, retries, signal)
+          if (!(policy.isUrgent && ended.result instanceof Silence))
+            await this.#pause(rounds, retries, signal)
         }
         const following =
           typeof next === 'function' && !signal?.aborted
