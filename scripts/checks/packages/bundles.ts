@@ -39,7 +39,7 @@ async function checkCalls(callNode: (url: string) => Promise<string>): Promise<v
   await using group = await DevGroup.open(storeService, { log: null, limits: { deadlineMs: hangLimitMs } })
   // Only a WebSocket reaches the node.
   const { server } = group.node(1).app
-  server.removeAllListeners('request').on('request', ({ socket }) => socket.destroy())
+  server.prependListener('request', ({ headers, socket }) => headers.upgrade ?? socket.destroy())
   is(await callNode(group.url(1)), 'hello')
 }
 
