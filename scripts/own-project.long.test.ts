@@ -150,8 +150,7 @@ test("the simulation of the testkit's README passes under node:test and vitest, 
   const src = join(folder, 'src')
   writeFileSync(join(src, 'simulation.test.ts'), tests.replace("'node:test'", "'vitest'"))
   await shell(`npm install --prefer-offline --save-dev vitest@${vitestVersion}`)
-  const vitest = (pool: string) =>
-    outcomeOf('npx', ['vitest', 'run', 'simulation', '--pool', pool], src)
+  const vitest = (pool: string) => outcomeOf('npx', ['vitest', 'run', 'simulation', '--pool', pool], src)
   for (const pool of ['forks', 'vmForks']) {
     const { end, output, errors } = await vitest(pool)
     is(end, 0, output + errors)

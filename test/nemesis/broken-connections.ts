@@ -43,7 +43,5 @@ function unmask(frame: Buffer): string {
   return `${Buffer.from(frame.subarray(maskAt + 4).map((byte, at) => byte ^ frame.readUInt8(maskAt + (at % 4))))}`
 }
 
-export const countBreaks = (): number => counts.before + counts.during + counts.after
-
 export const describeBreaks = (): string =>
   `${counts.before} broke before a commit, ${counts.during} during one, and ${counts.after} after one`

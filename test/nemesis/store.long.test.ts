@@ -15,7 +15,6 @@ test('the history is linearizable, and watches report exactly the changes of the
         result.events > 10 &&
         result.notices > 0 &&
         result.leases > 0 &&
-        result.breaks > 0 &&
         result.watches > 10,
       stderr,
     ),

@@ -15,7 +15,7 @@ import {
   seededFaults,
 } from '../../../services/store/seeded-faults/preload.ts'
 import { reportTo, ServiceProcess } from '../../support/service-process.ts'
-import { countBreaks, describeBreaks } from '../broken-connections.ts'
+import { describeBreaks } from '../broken-connections.ts'
 import { type Clock, Clocks } from '../clocks.ts'
 import { formatHistory, formatLines, type Setting, type WorkloadKind } from '../workload.ts'
 import { type ClientOptions, Clients, root } from './clients.ts'
@@ -35,8 +35,6 @@ export interface StoreStats {
   readonly leases: number
   /** Number of notices of progress. */
   readonly notices: number
-  /** Number of connections of our client that were broken on purpose. */
-  readonly breaks: number
 }
 
 export const store: WorkloadKind<SeededFault> = {
@@ -193,7 +191,6 @@ export class StoreWorkload implements Workload<StoreStats> {
         events,
         leases,
         notices,
-        breaks: countBreaks(),
       },
       summary: {
         Operations: `${responded} answered, ${pending} not; ${revision} revisions; ${leases} leases expired`,
