@@ -11,7 +11,6 @@ import {
   type SessionOptions,
   StoreClient,
 } from '@quorate/client'
-import { Random } from '@quorate/testkit/simulation'
 import { playScene, type Scene, type SceneOptions } from './scene.ts'
 import type { Simulated } from './service.ts'
 
@@ -226,24 +225,22 @@ export const scenarios: Readonly<Record<string, () => Promise<void>>> = {
     },
   ),
 
-  'behind a balancer that does not notice a hanging node, all sessions survive': scenario(
-    [{ way: 'balancer', webSocket: false, failureDetectionMs: 1_000 }],
+  'behind a balancer that does not notice a hanging node, a session survives': scenario(
+    behind('balancer').map((each) => ({ ...each, failureDetectionMs: 1_000 })),
     async (scene) => {
       const { cluster } = scene
       const { healthy } = cluster.balancer
-      const random = new Random(1)
-      const sessions = []
-      for (let count = 0; count < 20; count++) {
-        sessions.push(await scene.act(() => new LockClient(scene.options).openSession({ ttlMs: 15_000 })))
-        await cluster.clock.advance(170)
-      }
+      cluster.balancer.healthy = healthy.slice(2)
+      const session = await scene.act(() => new LockClient(scene.options).openSession({ ttlMs: 15_000 }))
       cluster.pause(3)
-      // Other clients take turns, too. So a client can get the same node several times in a row.
-      for (let step = 0; step < 600; step++) {
-        cluster.balancer.healthy = [random.pick(healthy)]
-        await cluster.clock.advance(100)
+      // Other clients take turns, too. So this one can get node 3 again and again, until its lease has almost ended.
+      for (let ms = 0; ms < 9_500; ms += 10) {
+        cluster.balancer.healthy = healthy.slice(2)
+        await cluster.clock.advance(10)
       }
-      assert.equal(sessions.filter(({ signal }) => signal.aborted).length, 0, 'Sessions are lost')
+      cluster.balancer.healthy = healthy.slice(0, 2)
+      await cluster.clock.advance(2_000)
+      assert.equal(session.signal.aborted, false, 'The session is lost')
     },
   ),
 
