@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
-import { equal } from 'uvu/assert'
+import { equal, match } from 'uvu/assert'
 import { temporaryFolder } from '../../../../../scripts/temporary-folder.ts'
 import { countCrashes } from './crashes.ts'
 
@@ -19,6 +19,11 @@ test('old crashes and a damaged file count for nothing', () => {
   const folder = temporaryFolder('crashes')
   writeFileSync(join(folder, 'crashes'), `${Date.now() - 3_601_000} \0x`)
   equal(start(folder), [])
+})
+
+test('a file that cannot be written is a problem, and does not stop the node', () => {
+  const crashes = countCrashes(join(temporaryFolder('crashes'), 'missing'), false)
+  match([...crashes.findProblems()][0]?.message ?? '', /^Crashes cannot be counted: ENOENT/)
 })
 
 test.run()

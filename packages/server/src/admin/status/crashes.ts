@@ -29,7 +29,15 @@ export function countCrashes(folder: string | undefined, canRollBack: boolean): 
   const timesMs = existsSync(path)
     ? [...readFileSync(path, 'utf8').split(' ').map(Number).filter(isRecent), Date.now()]
     : []
-  writeFileSync(path, timesMs.join(' '))
+  const reset = (): void => rmSync(path, { force: true })
+  try {
+    writeFileSync(path, timesMs.join(' '))
+  } catch (error) {
+    // A full /run must not keep a node from starting.
+    const message = `Crashes cannot be counted: ${(error as Error).message}`
+    const hint = `Make room in ${folder}, and restart the service`
+    return { findProblems: () => [{ code: 'crashes', message, hint }], reset }
+  }
   const name = cliName()
   const rollBack = canRollBack ? ` If the build is at fault, run "${name} rollback" there.` : ''
   const hint = `On its host, "journalctl --unit=${name}" shows why.${rollBack} "systemctl restart ${name}" resets the count`
@@ -39,6 +47,6 @@ export function countCrashes(folder: string | undefined, canRollBack: boolean): 
       const message = `The service has crashed ${length} times within the last hour`
       return length < crashesMin ? [] : [{ code: 'crashes', message, hint }]
     },
-    reset: () => rmSync(path, { force: true }),
+    reset,
   }
 }

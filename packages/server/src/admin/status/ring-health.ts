@@ -125,7 +125,7 @@ export class RingHealth {
       hint:
         `If Corosync does not run there, see ${lookElsewhere}. Otherwise check ${linkHint}. ` +
         `Until the link works, stop Corosync on node ${toStop} only: run "systemctl stop corosync" there. ` +
-        'After the repair, run "systemctl start corosync", or under pcs "pcs cluster start"',
+        'Stop at most one host, and none if the others would lack a majority. After the repair, run "systemctl start corosync", or under pcs "pcs cluster start"',
     }
   }
 
