@@ -20,7 +20,8 @@ export default function play({ seed }: { readonly seed: number }) {
     seed,
     previous,
     callers: Object.assign({}, ...workloads.map(({ callers }) => callers)),
-    neverSucceeds: ['ledger/refuse', 'ledger/addAndGive'],
+    // A few seeds may call `open` only in the older version, which forbids it.
+    neverSucceeds: ['ledger/refuse', 'ledger/addAndGive', 'ledger/open'],
     invariant: (state) =>
       state.ledger.isBreached && 'A client has submitted a command that only operators may',
     async check(_, run) {

@@ -3,22 +3,20 @@ import { test } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
 import { readAhead } from './read-ahead.ts'
 
-const keyOf = (item: string): string | null => (item === 'all' ? null : item.charAt(0))
-
-test('a slow caller receives the newest item of each key, and then the error of the source', async () => {
-  async function* source(): AsyncGenerator<string> {
-    yield* ['a1', 'b1', 'all', 'a2', 'c1', 'all', 'a3']
+test('a slow caller receives each unread item once, and then the error of the source', async () => {
+  async function* source(): AsyncGenerator<string | null> {
+    yield* ['a', 'b', null, 'a', 'c', null, 'a']
     throw 'broken'
   }
-  const received: string[] = []
+  const received: unknown[] = []
   const read = async (): Promise<void> => {
-    for await (const item of readAhead(source, keyOf, new AbortController().signal)) {
+    for await (const item of readAhead(source, new AbortController().signal)) {
       received.push(item)
       await turn()
     }
   }
   is(await read().catch((reason) => reason), 'broken')
-  equal(received, ['a1', 'b1', 'a3', 'c1', 'all'])
+  equal(received, ['a', 'b', 'a', 'c', null])
 })
 
 test('a source waits for its caller while very many items are unread', async () => {
@@ -29,7 +27,7 @@ test('a source waits for its caller while very many items are unread', async () 
       yield `${count}`
     }
   }
-  const items = readAhead(source, (item) => item, new AbortController().signal)
+  const items = readAhead(source, new AbortController().signal)
   is((await items.next()).value, '0')
   for (let turns = 0; turns < 100; turns++) await turn()
   ok(count <= 10_001, `${count}`)
@@ -38,17 +36,16 @@ test('a source waits for its caller while very many items are unread', async () 
   is(received, 30_000)
 })
 
-test('a newer item replaces the unread one with the same key, even while very many items are unread', async () => {
+test('an unread item is skipped, even while very many items are unread', async () => {
   async function* source(): AsyncGenerator<string> {
-    for (const version of ['old', 'new']) for (let key = 0; key < 10_000; key++) yield `${key} ${version}`
+    for (let count = 0; count < 20_000; count++) yield `${count % 10_000}`
   }
-  const keyOf = (item: string): string => item.split(' ')[0] as string
-  const received: string[] = []
-  for await (const item of readAhead(source, keyOf, new AbortController().signal)) {
+  const received: unknown[] = []
+  for await (const item of readAhead(source, new AbortController().signal)) {
     if (received.length === 0) await turn()
     received.push(item)
   }
-  equal(received.slice(0, 2), ['0 old', '1 new'])
+  is(received.length, 10_001)
 })
 
 test('if the caller stops reading while very many items are unread, the source still ends', async () => {
@@ -60,7 +57,7 @@ test('if the caller stops reading while very many items are unread, the source s
       hasEnded = true
     }
   }
-  const items = readAhead(source, (item) => item, new AbortController().signal)
+  const items = readAhead(source, new AbortController().signal)
   await items.next()
   await turn()
   is(hasEnded, false)
@@ -75,10 +72,10 @@ test('a source is ended when its caller stops reading, or when the signal fires'
     signal.addEventListener('abort', () => ends.push(signal.reason))
     yield* ['a', 'b']
   }
-  for await (const _ of readAhead(source, keyOf, new AbortController().signal)) break
+  for await (const _ of readAhead(source, new AbortController().signal)) break
   is(ends.length, 1)
   const stop = new AbortController()
-  const items = readAhead(source, keyOf, stop.signal)
+  const items = readAhead(source, stop.signal)
   await items.next()
   stop.abort('enough')
   is(await items.next().catch((reason) => reason), 'enough')

@@ -2,34 +2,29 @@
 const unreadMax = 10_000
 
 /**
- * Yields the items of a source, and reads further ones while the caller is busy. A slow caller receives only the newest
- * item of each key. Otherwise, it would fall behind, until the node disconnects it.
+ * Yields the items of a source, and reads further ones while the caller is busy. Otherwise, a slow caller would fall
+ * behind, until the node disconnects it. An item that is already unread is skipped, but `null` moves to the end.
  *
  * @param open returns the source, which ends when its signal fires
- * @param keyOf returns the key of an item. A newer item replaces the unread item with the same key, and takes its
- *   position. Items with the key `null` replace each other, too, but the newer one goes to the end
- * @throws what the source throws
- * @throws the signal's reason, when the signal fires
+ * @throws what the source throws, or the signal's reason
  */
-export async function* readAhead<Item>(
-  open: (signal: AbortSignal) => AsyncIterable<Item>,
-  keyOf: (item: Item) => string | null,
+export async function* readAhead(
+  open: (signal: AbortSignal) => AsyncIterable<string | null>,
   signal: AbortSignal,
-): AsyncGenerator<Item, void> {
+): AsyncGenerator<string | null, void> {
   const stop = new AbortController()
-  const unread = new Map<string | null, Item>()
+  const unread = new Set<string | null>()
   let hasEnded = false
   let wake = (): void => {}
   let makeRoom = (): void => {}
   const read = async (): Promise<void> => {
     for await (const item of open(AbortSignal.any([signal, stop.signal]))) {
-      const key = keyOf(item)
-      if (key === null) unread.delete(key)
-      if (unread.size >= unreadMax && !unread.has(key) && !stop.signal.aborted)
+      if (item === null) unread.delete(item)
+      if (unread.size >= unreadMax && !unread.has(item) && !stop.signal.aborted)
         await new Promise<void>((resolve) => {
           makeRoom = resolve
         })
-      unread.set(key, item)
+      unread.add(item)
       wake()
     }
   }
@@ -44,9 +39,9 @@ export async function* readAhead<Item>(
       signal.throwIfAborted()
       const [next] = unread
       if (next !== undefined) {
-        unread.delete(next[0])
+        unread.delete(next)
         makeRoom()
-        yield next[1]
+        yield next
       } else if (hasEnded) return await end
       else
         await new Promise<void>((resolve) => {

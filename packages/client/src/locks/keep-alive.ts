@@ -13,9 +13,6 @@ export interface Opening {
   readonly graceMs: number
 }
 
-/** Longest wait for a response, as a part of the usable time. If a node hangs, there is time to try two other nodes. */
-const responsePart = 1 / 5
-
 /** Another node may accept a token that this node rejects, for example because its clock is wrong. */
 const judge = (rejection: FinalResponse) =>
   failureOf(rejection)?.code === 'session-ended' ? 'done' : 'elsewhere'
@@ -37,9 +34,8 @@ export async function keepAlive(
     for (let { sentAtMs, ttlMs } = opening; ; onTtl(ttlMs)) {
       const safeMs = Math.max(1, ttlMs - opening.graceMs)
       await pause(renewalDelayMs(sentAtMs, safeMs, true), signal)
-      const responseTimeoutMs = Math.min(calls.nodes.responseTimeoutMs, safeMs * responsePart)
       // An ended lease is not renewed. Its locks would stay blocked for longer, although nobody uses them.
-      const policy = { signal, untilMs: Number.POSITIVE_INFINITY, responseTimeoutMs, isUrgent: true, judge }
+      const policy = { signal, untilMs: Number.POSITIVE_INFINITY, isUrgent: true, judge }
       const response = await calls.nodes.ask(request, { ...policy, dueMs: sentAtMs + safeMs })
       ttlMs = calls.read<{ readonly ttlMs: number }>(response).ttlMs
       sentAtMs = response.sentAtMs

@@ -30,7 +30,7 @@ export async function* watch(
   async function* readNames(end: AbortSignal): AsyncGenerator<string | null> {
     for await (const { value } of calls.stream('changes', () => ({ prefix }), end)) yield* value ?? [null]
   }
-  for await (const changed of readAhead(readNames, (name) => name, signal)) {
+  for await (const changed of readAhead(readNames, signal)) {
     if (changed === null) for await (const { lock } of calls.list('list', { prefix }, retry)) seen.add(lock)
     else seen.add(changed)
     // If events were missed, also yield the locks that were in use before: they may be free now.

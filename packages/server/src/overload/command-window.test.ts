@@ -10,7 +10,7 @@ import { CommandWindow } from './command-window.ts'
 function fill(clients: readonly string[]) {
   const status = { appliedCommands: 0, applyingMs: 0 }
   const window = new CommandWindow({ status: status as ReplicaStatus })
-  for (let count = 0; count < 16; count++) is(window.enter('first'), null)
+  for (let count = 0; count < 4; count++) is(window.enter('first'), null)
   const ends: string[] = []
   for (const client of clients)
     window.enter(client)?.then(
@@ -30,7 +30,7 @@ test('waiting clients take turns, and each cheap command makes room for two', as
 test('costly commands shrink the window, but never close it', async () => {
   const { window, status, ends } = fill(['ann', 'ann'])
   Object.assign(status, { appliedCommands: 1, applyingMs: 1_000 })
-  for (let count = 0; count < 16; count++) window.leave()
+  for (let count = 0; count < 4; count++) window.leave()
   await sleep(0)
   equal(ends, ['ann'])
 })

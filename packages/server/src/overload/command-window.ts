@@ -9,8 +9,8 @@ import { QuorateError, type Replica } from '@quorate/core'
 /** The open commands of a node should take no longer to apply than this, in milliseconds. */
 const workMsMax = 250
 
-/** Number of commands that a quiet node submits concurrently. */
-const firstSize = 16
+/** Number of commands that a quiet node submits concurrently. Their cost is not known, and all nodes may do so at once. */
+const firstSize = 4
 
 /** The cost is measured at most this often, and the use of the window once in each period. In milliseconds. */
 const everyMs = { sample: 20, period: 1_000 }
