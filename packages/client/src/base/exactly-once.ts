@@ -56,13 +56,12 @@ export class ExactlyOnce {
     request: Request,
     options: OnceOptions & Pick<Policy, 'responseTimeoutMs'>,
   ): Promise<FinalResponse> {
-    const nodes = this.#nodes
     const { signal, responseTimeoutMs, idempotencyKey } = options
-    const untilMs = performance.now() + (request.call?.holdMs ?? 0) + nodes.deadlineMs
+    const untilMs = performance.now() + (request.call?.holdMs ?? 0) + this.#nodes.deadlineMs
     if (idempotencyKey !== undefined) {
       const keyed = { ...request, call: { ...request.call, key: checkKey(idempotencyKey) } }
       // An earlier call may have sent this key. So only the group can tell that the command was not applied.
-      return nodes.ask(keyed, { signal, responseTimeoutMs, outcome: 'unknown' })
+      return this.#nodes.ask(keyed, { signal, responseTimeoutMs, outcome: 'unknown' })
     }
     const slot = this.#freeSlots.pop() ?? { id: randomId(), sequence: 0 }
     const number = async (): Promise<Request> => {
@@ -80,7 +79,7 @@ export class ExactlyOnce {
       isFirst = false
       return 'again'
     }
-    const response = await nodes.ask(() => (numbered ??= number()), {
+    const response = await this.#nodes.ask(() => (numbered ??= number()), {
       signal,
       responseTimeoutMs,
       untilMs,

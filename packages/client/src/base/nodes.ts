@@ -183,10 +183,8 @@ export class Nodes {
           if (!(policy.isUrgent && ended.result instanceof Silence))
             await this.#pause(rounds, retries, signal)
         }
-        const following =
-          typeof next === 'function' && !signal?.aborted
-            ? await next(decideOutcome(ended.result) === 'unknown')
-            : request
+        if (typeof next !== 'function' || signal?.aborted) continue
+        const following = await next(decideOutcome(ended.result) === 'unknown')
         if (following !== request) retries.close()
         request = following
       }
