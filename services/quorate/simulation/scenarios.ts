@@ -11,6 +11,7 @@ import {
   type SessionOptions,
   StoreClient,
 } from '@quorate/client'
+import { Nodes } from '@quorate/client/base'
 import { playScene, type Scene, type SceneOptions } from './scene.ts'
 import type { Simulated } from './service.ts'
 
@@ -207,6 +208,15 @@ export const scenarios: Readonly<Record<string, () => Promise<void>>> = {
       assert.equal(await scene.attempt(() => store.put('a', '2')), 'ok')
     },
   ),
+
+  'a call waits out a stall, while other calls take it from node to node': scenario(once, async (scene) => {
+    const nodes = new Nodes(scene.options.urls, scene.options)
+    void scene.cluster.stall(20_000)
+    // As the renewals of a session do.
+    setInterval(() => nodes.leave(nodes.current, 'no response'), 1_500)
+    const request = { method: 'POST', path: '/queries/admin/time', body: '', call: {} } as const
+    assert.equal((await nodes.ask(request, { movesOn: true })).status, 200)
+  }),
 
   'behind one address, calls, a watch and a lock leave a node that is cut off': scenario(
     behind('balancer'),

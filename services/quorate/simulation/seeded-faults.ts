@@ -104,6 +104,11 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     scenario: 'a put waits out',
     changes: [{ file: `${base}/exactly-once.ts`, text: ' + this.#nodes.extensionMs' }],
   },
+  'forgets-the-stall': {
+    fault: 'An attempt that the client itself has abandoned counts as the end of a stall.',
+    scenario: 'a call waits out a stall',
+    changes: [{ file: `${base}/nodes.ts`, text: 'policy.movesOn === true', becomes: 'false' }],
+  },
   'short-handler-lease': {
     fault: 'The lease of a handler is 5 s, whatever the TTL is.',
     scenario: 'a handler survives a pause',

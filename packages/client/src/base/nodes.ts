@@ -239,7 +239,7 @@ export class Nodes {
   #moveOn(ended: Ended, isSentOn: boolean, retries: Retries, policy: Policy): number {
     const { node, attempt, result } = ended
     const urls = policy.node === undefined ? this.all.length : 1
-    retries.add(ended, retries.count < urls)
+    retries.add(ended, retries.count < urls || (policy.movesOn === true && node !== this.current))
     if (!(result instanceof NoResponse)) attempt.flight?.channel.retire()
     if (isSentOn || retries.next !== null) retries.next = this.#after(node) ?? null
     if (!isSentOn) this.leave(node, result instanceof NoResponse ? result.message : describe(result))

@@ -41,7 +41,7 @@ export class Retries {
     return this.#stalled.size > 0
   }
 
-  add({ node, result }: Ended, isFirstRound: boolean): void {
+  add({ node, result }: Ended, mayBeCutShort: boolean): void {
     const nowMs = performance.now()
     const code = result instanceof NoResponse ? undefined : failureOf(result)?.code
     this.count += 1
@@ -50,10 +50,10 @@ export class Retries {
       if (isFromNode(result) || isUnavailable(result.status)) this.#rejection ??= errorOf(result)
       else this.foreign.set(node, result)
     }
-    // A first attempt may end before the node can say why it waits. A node that stays silent hangs.
+    // A first or an abandoned attempt may end before the node can say why it waits. A node that stays silent hangs.
     const isWaiting =
       result instanceof NoResponse
-        ? result.mayHaveApplied && isFirstRound
+        ? result.mayHaveApplied && mayBeCutShort
         : result.status === 504 || code === 'deadline-exceeded'
     if (isWaiting) this.#stalled.set(node, nowMs)
     // A stall ends with a new view. Until the members have ended their handshake, no node has a majority.
