@@ -218,6 +218,19 @@ export const scenarios: Readonly<Record<string, () => Promise<void>>> = {
     assert.equal((await nodes.ask(request, { movesOn: true })).status, 200)
   }),
 
+  'behind one address, a call waits out a stall, although the dead node causes errors of the balancer':
+    scenario([{ way: 'balancer', failureDetectionMs: 23_400 }], async (scene) => {
+      const store = new StoreClient(scene.options)
+      await scene.act(() => store.put('a', '1'))
+      void scene.cluster.stall()
+      const outcome = scene.attempt(() => store.put('a', '2'))
+      await scene.cluster.clock.advance(12_000)
+      scene.cluster.balancer.fail(502)
+      await scene.cluster.clock.advance(1_500)
+      scene.cluster.balancer.failure = null
+      assert.equal(await outcome, 'ok')
+    }),
+
   'behind one address, calls, a watch and a lock leave a node that is cut off': scenario(
     behind('balancer'),
     async (scene) => {

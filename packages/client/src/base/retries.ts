@@ -32,7 +32,7 @@ export class Retries {
   /** The last response of each URL that has not come from a node. */
   readonly foreign: Map<Node, NodeResponse> = new Map()
   readonly #silent: Attempt[] = []
-  /** The nodes that seem to be stalled, with the time of the last sign of it. */
+  /** The nodes that seem to be stalled, with the time until which the last sign of it counts. */
   readonly #stalled = new Map<Node, number>()
   #rejection: ServiceError | undefined
 
@@ -55,9 +55,9 @@ export class Retries {
       result instanceof NoResponse
         ? result.mayHaveApplied && mayBeCutShort
         : result.status === 504 || code === 'deadline-exceeded'
-    if (isWaiting) this.#stalled.set(node, nowMs)
-    // A stall ends with a new view. Until the members have ended their handshake, no node has a majority.
-    else if (code !== 'no-quorum' || nowMs >= (this.#stalled.get(node) ?? 0) + handshakeMs)
+    if (isWaiting) this.#stalled.set(node, nowMs + handshakeMs)
+    // After a stall, no node has a majority until the handshake has ended. And a balancer may have chosen the dead node.
+    else if ((code ? code !== 'no-quorum' : !this.#rejection) || nowMs >= (this.#stalled.get(node) ?? 0))
       this.#stalled.delete(node)
   }
 
