@@ -203,11 +203,7 @@ class Run<S extends AnyService> implements SimulatedRun {
     cluster.note('the faults are over')
     await cluster.repair()
     await cluster.clock.advance(5_000)
-    // A node that has returned may still apply the costly commands that it has missed.
-    const listApplied = (): number[] =>
-      cluster.nodes.map((each) => cluster.service(each).replica.status.applied)
-    const last = Math.max(...listApplied())
-    await cluster.until('all nodes catch up', () => Math.min(...listApplied()) >= last)
+    for (const nodeid of cluster.nodes) await this.#catchUp(nodeid)
 
     await this.#options.check?.(cluster.service(1).replica.state as never, this)
     this.#end.abort()
@@ -226,6 +222,11 @@ class Run<S extends AnyService> implements SimulatedRun {
       commands: this.#outcomes.counts,
       neverSucceeds,
     }
+  }
+
+  /** A node that has returned may still apply the costly commands that it has missed. */
+  async #catchUp(nodeid: number): Promise<void> {
+    await this.cluster.callNode(nodeid, ({ replica }) => replica.read(() => {}, { deadlineMs: 120_000 }))
   }
 
   get #isOver(): boolean {

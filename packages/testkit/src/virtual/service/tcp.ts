@@ -219,7 +219,12 @@ export class Tcp implements Disposable {
     const far = this.#open(server.owner, server.allowHalfOpen)
     Object.assign(far, { peer: near, localPort: port, remotePort: near.localPort })
     near.peer = far
-    near.send(() => (server.listening ? server.emit('connection', far) : far.resetAndDestroy()))
+    // The server never learns of a connection that is reset before it has accepted it.
+    far.on('error', () => {})
+    near.send(() => {
+      if (far.destroyed || !server.listening) far.resetAndDestroy()
+      else server.emit('connection', far.removeAllListeners('error'))
+    })
     // The kernel accepts a connection even if the server's process is paused.
     far.send(() => {
       near.connecting = false
