@@ -15,7 +15,7 @@ test('a seed plays the same run, whatever its process has played before', async 
   equal(both.steps, first.steps + second.steps)
 })
 
-test("a simulation refuses to replace the timers of the test runner's process", async () => {
+test("a simulation does not replace the timers of the test runner's process", async () => {
   match(await play({ seed: 1 }).then(String, String), 'needs its own process')
 })
 

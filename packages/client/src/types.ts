@@ -1291,7 +1291,7 @@ export interface Problem {
   readonly isCritical: boolean
 }
 
-/** What the change of a job means for one quota. */
+/** The effect of a changed job on one quota. */
 export interface QuotaUse {
   /** Name of the quota, such as `jobsMax`. */
   readonly setting: string

@@ -1,4 +1,4 @@
-// What clients were told about commands that each have their own id.
+// The outcomes that clients were told for commands that each have their own id.
 
 import { strict as assert } from 'node:assert'
 import { ServiceError } from '@quorate/client'

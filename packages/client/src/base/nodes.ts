@@ -21,7 +21,7 @@ export interface RetryOptions {
   readonly untilMs?: number
 }
 
-/** What a kind of call adds to the policy of `Nodes.ask`. */
+/** The rules that a kind of call adds to `Nodes.ask`. */
 export interface Policy extends RetryOptions, Pick<Timeouts, 'isUrgent' | 'movesOn'> {
   /** Replaces the client's `responseTimeoutMs`. */
   readonly responseTimeoutMs?: number | undefined

@@ -1,4 +1,4 @@
-// What a client sends to a node, and what comes back.
+// The requests that a client sends to a node, and their responses.
 
 import type { CallOptions } from './messages.ts'
 
@@ -22,7 +22,7 @@ export interface NodeResponse {
   readonly isOwn?: boolean
   /** The bytes of an event stream or a backup. They end early, or throw, if the connection fails or falls silent. */
   readonly stream?: AsyncIterable<Uint8Array>
-  /** What became of a command that has failed, with all its attempts. `Nodes.ask` sets it. */
+  /** The outcome of a command that has failed, over all its attempts. `Nodes.ask` sets it. */
   readonly outcome?: Outcome
 }
 

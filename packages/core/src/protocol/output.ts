@@ -48,7 +48,7 @@ export interface Unable {
   readonly names?: NameDifference
 }
 
-/** What the last epoch of the present nodes proves about their data, with the policy `votequorum` (R5.21). */
+/** The proof that the last epoch of the present nodes gives about their data, with the policy `votequorum` (R5.21). */
 export interface Evidence {
   /**
    * - `complete`: no absent node can have continued the group. Only the quorum of Corosync is missing.

@@ -1,4 +1,4 @@
-// What the client does if a proxy rejects or holds back single requests. services/quorate/simulation tests its fail-over.
+// The client behind a proxy that rejects or holds back single requests. services/quorate/simulation tests its fail-over.
 
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, request, type Server, type ServerResponse } from 'node:http'

@@ -174,7 +174,7 @@ test('keys and leases move with their revisions, from an etcd and back, also as 
   match((await finish(...secure)).problems.join(), /does not respond/)
 })
 
-/** What an etcd has besides the key `a`, the settings of the store, and the error. */
+/** The contents of an etcd besides the key `a`, the settings of the store, and the error. */
 const misfits: Record<string, [(ctl: Etcdctl) => Promise<unknown>, object, RegExp]> = {
   'a long key': [(ctl) => ctl('put', `z/${'k'.repeat(1_200)}`, 'x'), {}, /'z\/k+.*1 to 1000 bytes/],
   'a large value': [

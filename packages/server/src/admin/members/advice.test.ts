@@ -101,7 +101,7 @@ async function expectHealth(hosts: Hosts): Promise<void> {
 
 const departures = ['shutDown', 'losePower'] as const
 
-/** What happens after all nodes but node 1 have left. Each returns the node that then runs alone. */
+/** The events after all nodes but node 1 have left. Each returns the node that then runs alone. */
 const sequels: Record<string, (hosts: Hosts) => Promise<number>> = {
   'node 1 keeps running': async () => 1,
   'node 1 restarts its service': async (hosts) => {
@@ -118,7 +118,7 @@ for (const departure of departures)
       return nodeid
     }
 
-/** What the operator can do about the absent nodes. */
+/** The operator's options for the absent nodes. */
 const endings = ['they start', 'they return later', 'they are replaced'] as const
 
 interface History {

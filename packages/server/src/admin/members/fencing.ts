@@ -66,9 +66,9 @@ export async function reportFenced(
       'in-view',
       `Node ${node} is a member. Either it runs, or Corosync has not excluded it yet`,
     )
-  let isRefused = false
+  let isRejected = false
   const stopListening = replica.on('warning', ({ notice }) => {
-    isRefused ||= notice === 'fencing-rejected'
+    isRejected ||= notice === 'fencing-rejected'
   })
   try {
     replica.reportFenced(node, atMs)
@@ -76,7 +76,7 @@ export async function reportFenced(
   } finally {
     stopListening()
   }
-  if (isRefused)
+  if (isRejected)
     throw new RequestError(
       409,
       'outdated',

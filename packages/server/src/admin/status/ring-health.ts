@@ -20,10 +20,10 @@ const seriesMin = 4
 /** A link may be down for this many checks, one per second. The links of a new host come up one after the other. */
 const downChecksMax = 5
 
-/** Of three hosts with Corosync's defaults. It stands in until the replica knows the real value. */
+/** The time for three hosts with Corosync's defaults. It stands in until the replica knows the real value. */
 const defaultFailureDetectionMs = 8_030
 
-/** What else the node knows at a check. */
+/** The node's other knowledge at a check. */
 export interface RingCheck {
   /** On the clock of `performance.now()`. */
   readonly nowMs: number

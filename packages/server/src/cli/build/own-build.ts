@@ -1,4 +1,4 @@
-// What a one-file build knows about itself.
+// The facts that a one-file build knows about itself.
 
 export interface OwnBuild {
   /** Start of the hash of the code. */

@@ -1,4 +1,4 @@
-// Who may use the running Corosync, and what that gives them. See "Corosync runs as root" in SECURITY.md.
+// The users of the running Corosync, and the power that this gives them. See "Corosync runs as root" in SECURITY.md.
 
 import { existsSync } from 'node:fs'
 import { execute } from './execute.ts'
@@ -25,7 +25,7 @@ export interface Admission {
   readonly isStray: boolean
 }
 
-/** What `corosync-cmapctl` prints. A client can forge lines in `all`, because a string may contain line breaks. */
+/** The output of `corosync-cmapctl`. A client can forge lines in `all`, because a string may contain line breaks. */
 interface PrintedKeys {
   /** For the prefix `uidgid.` */
   readonly all: string

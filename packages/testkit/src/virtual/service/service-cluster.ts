@@ -72,7 +72,7 @@ export class ServiceCluster<M extends Machine = Machine> extends VirtualCluster<
   readonly balancer: ReverseProxy
   /** One for each node. */
   readonly proxies: readonly ReverseProxy[]
-  /** What has happened, and the warnings of the nodes. Each line starts with its time in seconds. */
+  /** The events of the run, and the warnings of the nodes. Each line starts with its time in seconds. */
   readonly trace: string[] = []
   readonly #tcp: Tcp
   readonly #ring: Ring

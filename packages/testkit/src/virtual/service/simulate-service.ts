@@ -21,7 +21,7 @@ import { ServiceCluster, type ServiceClusterOptions, ways } from './service-clus
 
 type AnyService = Service & TypedService
 
-/** What a caller has while it acts. */
+/** The context of a caller's action. */
 export interface Acting<S extends AnyService> {
   readonly name: string
   /** The caller's connection. The seed chooses its way to the nodes, and whether it has a WebSocket. */

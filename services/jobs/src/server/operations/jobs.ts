@@ -153,7 +153,7 @@ export const jobQueries = {
           growth: z.number().describe('How much the change would add. Negative if it would make room'),
           room: z.number().describe('How much is left now. Negative if the quota is exceeded'),
         })
-        .meta({ title: 'QuotaUse', description: 'What the change of a job means for one quota' }),
+        .meta({ title: 'QuotaUse', description: 'The effect of a changed job on one quota' }),
     ),
     run({ job: name, spec }, call) {
       const { identity } = call
