@@ -226,7 +226,7 @@ class Run<S extends AnyService> implements SimulatedRun {
 
   /** A node that has returned may still apply the costly commands that it has missed. */
   async #catchUp(nodeid: number): Promise<void> {
-    await this.cluster.callNode(nodeid, ({ replica }) => replica.read(() => {}, { deadlineMs: 120_000 }))
+    await this.cluster.callNode(nodeid, ({ replica }) => replica.barrier({ deadlineMs: 120_000 }))
   }
 
   get #isOver(): boolean {
