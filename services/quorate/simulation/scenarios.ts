@@ -442,6 +442,40 @@ export const scenarios: Readonly<Record<string, () => Promise<void>>> = {
     },
   ),
 
+  "cheap commands get their share of the applying time, on a costly client's node and on others": scenario(
+    once,
+    async (scene) => {
+      const { cluster } = scene
+      const { token } = await scene.addIdentity('bob', 'client')
+      const bursts = [1, 2].flatMap((nodeid) => {
+        const { submit } = connect<Simulated>(cluster.urls('direct', nodeid), { token }).part('ledger')
+        return Array.from({ length: 100 }, () => submit.compute(100))
+      })
+      await sleep(1_000)
+      for (const nodeid of [1, 3]) {
+        const store = new StoreClient({ urls: cluster.urls('direct', nodeid).slice(0, 1), token: 'ann' })
+        const startMs = performance.now()
+        await Promise.all(Array.from({ length: 100 }, (_, place) => store.put(`k/${place}`, '')))
+        const tookMs = performance.now() - startMs
+        assert.ok(tookMs < 5_000, `The puts through node ${nodeid} have taken ${tookMs} ms`)
+      }
+      await Promise.all(bursts)
+    },
+  ),
+
+  'a command that waits behind costly ones is dropped if its client gives up': scenario(
+    bothChannels,
+    async (scene) => {
+      const submit = await openLedger(scene)
+      const burst = Promise.all(Array.from({ length: 15 }, () => scene.act(() => submit.compute(100))))
+      await sleep(100)
+      await assert.rejects(scene.act(() => submit.add('a', { signal: AbortSignal.timeout(200) })))
+      await burst
+      await sleep(1_000)
+      assert.equal(scene.state.ledger.count, 0)
+    },
+  ),
+
   "after the crash or the shutdown of a run's node, the handler is aborted before the run starts again":
     scenario(once, async (scene) => {
       const { cluster } = scene

@@ -137,8 +137,19 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     changes: [
       {
         file: 'packages/server/src/overload/command-window.ts',
-        text: 'this.#open < this.#size && this.#waiting.size === 0',
+        text: 'this.#line.size === 0 && !client.slots.isFull && this.#hasRoomFor(client)',
         becomes: 'true',
+      },
+    ],
+  },
+  'shares-by-count': {
+    fault: 'A client with cheap commands gets one of them for each costly command of another.',
+    scenario: 'cheap commands get their share',
+    changes: [
+      {
+        file: 'packages/server/src/overload/command-window.ts',
+        text: 'client.creditMs -= client.costMs',
+        becomes: 'client.creditMs = 0',
       },
     ],
   },

@@ -130,7 +130,7 @@ export class ApplicationState {
   *changeMembership(change: MembershipChange, context: EntryContext, pacer: Pacer): Steps<void> {
     for (const [place, onMembership] of this.functions.onMembership.entries()) {
       if (pacer.mustPause()) yield
-      pacer.startCall('membership', 'onMembership')
+      pacer.startCall('membership', 'onMembership', place)
       const undo = this.#mark(context)
       try {
         this.#accept(this.#changeMembership(place, context, (draft) => onMembership(draft, change, context)))
@@ -283,7 +283,7 @@ export class ApplicationState {
     commands.read(place)
     const { name } = commands
     if (name === null) return notCalled
-    pacer.startCall(context.phase, name)
+    pacer.startCall(context.phase, name, place)
     context.beginCall(place, name, commands.dueMs, commands.caller)
     const reducer = this.#reducer(name, context.phase)
     if (reducer === undefined) throw unknownReducer(name, this.#machine, context)

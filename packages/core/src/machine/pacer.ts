@@ -34,8 +34,8 @@ export interface SlowCall {
 export class Pacer {
   /** The last slow call, until the owner sets this to `null`. A pause or the end of the entry follows each one. */
   slowCall: SlowCall | null = null
-  /** The time that all finished entries have taken. */
-  totalMs = 0
+  /** The time that the commands of the last entry have taken, by their places. One that has not run has none. */
+  commandsMs: number[] = []
   readonly #readMs: () => number
   #lastMs = 0
   #sliceMs = 0
@@ -46,6 +46,7 @@ export class Pacer {
   #phase: Phase = 'commands'
   /** The function that has been called since the last lap; `null` if none has. */
   #name: string | null = null
+  #place = 0
 
   /** @param readMs see `Clock.stopwatchMs`. Without it, the machine never pauses */
   constructor(readMs: () => number = () => 0) {
@@ -70,16 +71,17 @@ export class Pacer {
   startEntry(hasCheckpoint: boolean): void {
     this.#hasCheckpoint = hasCheckpoint
     this.#entryMs = 0
+    this.commandsMs = []
     this.#lastMs = this.#readMs()
   }
 
   endEntry(): void {
     this.lap()
-    this.totalMs += this.#entryMs
     this.#shortEntries = this.#entryMs >= longEntryMs ? 0 : this.#shortEntries + 1
   }
 
-  startCall(phase: Phase, name: string): void {
+  startCall(phase: Phase, name: string, place: number): void {
+    this.#place = place
     this.#phase = phase
     this.#name = name
   }
@@ -98,6 +100,7 @@ export class Pacer {
     this.#lastMs = nowMs
     this.#sliceMs += durationMs
     this.#entryMs += durationMs
+    if (this.#name !== null && this.#phase === 'commands') this.commandsMs[this.#place] = durationMs
     if (durationMs >= slowMs && this.#name !== null)
       this.slowCall = { phase: this.#phase, name: this.#name, durationMs }
     this.#name = null

@@ -17,6 +17,8 @@ import { checkProtocolVersion, restoreStored } from './stored-state.ts'
 
 export class Applier {
   outcomes: CommandOutcome[] = []
+  /** For each outcome, the time that its reducer took; `undefined` if it has not run. */
+  costsMs: (number | undefined)[] = []
   /** Digests of the state at the entries where replicas compare them. */
   digests: InputOf<'digest'>[] = []
   readonly #replicated: ReplicatedState
@@ -34,7 +36,8 @@ export class Applier {
   *apply(index: Index, body: EntryBody, pacer: Pacer): Steps<Applied> {
     const beforeMs = this.#replicated.timeMs
     const applied = yield* this.#replicated.applyInSteps(index, body, this.#own, pacer)
-    for (const outcome of applied.outcomes) this.#note(outcome)
+    // If an entry starts with commands that were already applied (R10.5), the costs go to their neighbors. That is rare.
+    for (const [place, outcome] of applied.outcomes.entries()) this.#note(outcome, pacer.commandsMs[place])
     if (isDigestIndex(index, body, beforeMs, this.#replicated.timeMs)) {
       this.digests.push({ type: 'digest', index, digest: this.#replicated.digest() })
       pacer.lap()
@@ -67,17 +70,19 @@ export class Applier {
   /** Forgets what was reported. */
   clear(): void {
     this.outcomes = []
+    this.costsMs = []
     this.digests = []
     this.#completed = []
     this.#firstPassedOver = 0
   }
 
-  #note(outcome: CommandOutcome): void {
+  #note(outcome: CommandOutcome, costMs?: number): void {
     const { number, type } = outcome
     if (type === 'passed-over') this.#firstPassedOver = Math.min(this.#firstPassedOver || number, number)
     else if (type !== 'expired') {
       this.#completed.push(number)
       this.outcomes.push(outcome)
+      this.costsMs.push(costMs)
     }
   }
 }

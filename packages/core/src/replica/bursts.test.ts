@@ -98,6 +98,20 @@ async function responsive<T>(act: () => Promise<T>, look = (): void => {}): Prom
   return acting
 }
 
+test('onApplied gets the time of its own reducer, and nothing for a copy', async () => {
+  await using replica = await open()
+  const costsMs: number[] = []
+  const submit = (key: string) =>
+    replica.with({ idempotency: { client: 'ann', key }, onApplied: (ms) => costsMs.push(ms) }).submit
+  await Promise.allSettled([
+    submit('a').work(7),
+    submit('a').work(7),
+    submit('b').reject(3),
+    submit('c').work(300),
+  ])
+  assert.equal(costsMs, [7, 3, 300])
+})
+
 const bursts: Record<string, (replica: Costly) => Promise<unknown>> = {
   'commands in one entry': burst,
   'commands in many entries'(replica) {

@@ -26,6 +26,11 @@ export interface SubmitOptions extends CallOptions {
    * machine applies such a command only if it has the same schema for it (R10.9). Default: false.
    */
   readonly isParsed?: boolean | undefined
+  /**
+   * Called before a command's outcome, with the time that its reducer took on this replica, in milliseconds. It is not
+   * called for a copy that gets a remembered outcome. It must not throw. Reads ignore it.
+   */
+  readonly onApplied?: ((costMs: number) => void) | undefined
 }
 
 /** Why a call was given up. This is also the code of the call's error. */
@@ -84,6 +89,7 @@ const submitNames = namesOf<SubmitOptions>({
   idempotency: true,
   caller: true,
   isParsed: true,
+  onApplied: true,
 })
 const idempotencyNames = namesOf<Idempotency>({
   client: true,
@@ -98,6 +104,8 @@ export function checkSubmitOptions(call: SubmitOptions): void {
   checkCallOptions(call, submitNames)
   if (call.caller !== undefined && !isCaller(call.caller))
     bad(`caller must be an object with the strings name and role (got ${inspect(call.caller)})`)
+  if (call.onApplied !== undefined && typeof call.onApplied !== 'function')
+    bad(`onApplied must be a function (got ${inspect(call.onApplied)})`)
   if (call.idempotency !== undefined) checkIdempotency(Object(call.idempotency))
 }
 

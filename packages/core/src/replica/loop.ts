@@ -92,7 +92,8 @@ export type BlockingWork = 'migration' | 'restore'
 export interface LoopListener {
   /** These requests were sent. Later calls identify them by consecutive numbers, which start with `first`. */
   numbered(first: number, requests: readonly number[]): void
-  outcomes(outcomes: readonly CommandOutcome[]): void
+  /** @param costsMs for each outcome, the time that its reducer took here; `undefined` if it has not run */
+  outcomes(outcomes: readonly CommandOutcome[], costsMs: readonly (number | undefined)[]): void
   /** The group has ended the session of these commands. Whether they were applied is unknown. */
   expired(numbers: readonly number[]): void
   /** These reads can now be served from the current state. */
@@ -244,10 +245,6 @@ export class Loop {
     this.engine = new Engine({ ...options, wallOffsetMs: this.#wallOffsetMs(), stored })
     this.compaction = this.#makeCompaction()
     if (ports.storage !== null) ports.storage.stored = null
-  }
-
-  get applyingMs(): number {
-    return this.#pacer.totalMs
   }
 
   get clusterTimeMs(): number {
@@ -530,7 +527,7 @@ export class Loop {
 
   #report(applier: Applier, index: Index): void {
     this.#inputs.push(...applier.digests, applier.appliedInput())
-    if (applier.outcomes.length > 0) this.#listener.outcomes(applier.outcomes)
+    if (applier.outcomes.length > 0) this.#listener.outcomes(applier.outcomes, applier.costsMs)
     this.#listener.applied(index)
   }
 

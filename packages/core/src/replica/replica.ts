@@ -236,8 +236,8 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
   with(options: SubmitOptions): BoundReplica<M> {
     checkSubmitOptions(options)
     const submit: Commands<M> = submitters(this.#runtime, options, this.#view)
-    const { idempotency: _, caller: __, isParsed: ___, ...call } = options
-    return { submit, read: (select, own) => this.read(select, { ...call, ...own }) }
+    const { deadlineMs, signal } = options
+    return { submit, read: (select, own) => this.read(select, { deadlineMs, signal, ...own }) }
   }
 
   read<T>(select: Selector<M, T>, call: CallOptions = {}): Promise<T> {

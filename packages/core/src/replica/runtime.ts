@@ -558,7 +558,7 @@ export class ReplicaRuntime {
     }
     const listener: LoopListener = {
       numbered: (first, requests) => this.submissions.numbered(first, requests),
-      outcomes: (outcomes) => this.submissions.outcomes(outcomes),
+      outcomes: (outcomes, costsMs) => this.submissions.outcomes(outcomes, costsMs),
       expired: (numbers) => this.submissions.expired(numbers),
       readable: (reads) => this.reads.readable(reads),
       replayed: (index) => this.machineEvents.startAfter(index),

@@ -63,8 +63,6 @@ export interface ReplicaStatus {
   readonly applied: Index
   /** Number of commands that this replica has applied since it was opened, or since the last event `diverged`. */
   readonly appliedCommands: number
-  /** Time that this replica has spent on applying entries since then, in milliseconds. 0 on a clock without `stopwatchMs`. */
-  readonly applyingMs: number
   /** Index of the last entry that this replica knows to be committed. */
   readonly committed: Index
   /** Cluster time at `applied`, in milliseconds since 1970. */
@@ -160,7 +158,6 @@ export function statusOf(runtime: ReplicaRuntime): ReplicaStatus {
     self: { nodeid: self.nodeid, pid: self.pid },
     applied: index,
     appliedCommands: loop.appliedCommands,
-    applyingMs: loop.applyingMs,
     committed: commit,
     divergences: runtime.divergences.count,
     statesDiffer: loop.engine.state.statesDiffer,

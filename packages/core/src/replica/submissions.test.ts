@@ -272,7 +272,7 @@ function alone(openCommandsMax: number, openBytesMax: number) {
         signal,
       })
       .catch(() => {})
-  const respond = (number: number) => submissions.outcomes([{ type: 'result', number, result: null }])
+  const respond = (number: number) => submissions.outcomes([{ type: 'result', number, result: null }], [])
   return { sent, submissions, submit, respond }
 }
 

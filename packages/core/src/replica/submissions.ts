@@ -48,6 +48,7 @@ interface Submission {
   readonly command: Uint8Array
   readonly resolve: (result: unknown) => void
   readonly reject: (error: unknown) => void
+  onApplied: SubmitOptions['onApplied']
   /** Stops waiting for the caller's deadline and signal. */
   disarm: () => void
   /** Identifies the command in the engine until it has a number. */
@@ -65,7 +66,17 @@ const submissionOf = (
   command: Uint8Array,
   resolve: Submission['resolve'],
   reject: Submission['reject'],
-): Submission => ({ name, rejection, command, resolve, reject, disarm: nothing, request: 0, number: 0 })
+): Submission => ({
+  name,
+  rejection,
+  command,
+  resolve,
+  reject,
+  onApplied: undefined,
+  disarm: nothing,
+  request: 0,
+  number: 0,
+})
 
 export class Submissions {
   readonly #options: SubmissionsOptions
@@ -104,6 +115,7 @@ export class Submissions {
         resolve,
         reject,
       )
+      submission.onApplied = call.onApplied
       if (this.#queue.size === 0 && this.#fits(submission)) this.#start(submission)
       else if (overload === 'wait') this.#queue.add(submission)
       else throw overloaded(this.#admitted, this.#bytes)
@@ -139,9 +151,11 @@ export class Submissions {
     }
   }
 
-  outcomes(outcomes: readonly CommandOutcome[]): void {
-    for (const outcome of outcomes) {
+  outcomes(outcomes: readonly CommandOutcome[], costsMs: readonly (number | undefined)[]): void {
+    for (const [place, outcome] of outcomes.entries()) {
       const submission = this.#take(outcome.number)
+      const costMs = costsMs[place]
+      if (costMs !== undefined) submission?.onApplied?.(costMs)
       if (outcome.type === 'result') submission?.resolve(outcome.result)
       else if (outcome.type === 'rejected')
         submission?.reject(

@@ -6,7 +6,7 @@ import { QuorateError, Rejection } from '@quorate/core'
 import { Scope } from '../access/prefixes.ts'
 import { callerOf } from '../access/users.ts'
 import { RequestError, ServiceBug } from '../errors.ts'
-import type { CommandWindow } from '../overload/command-window.ts'
+import type { CommandWindow, Sender } from '../overload/command-window.ts'
 import type { FairScheduler } from '../overload/fair-scheduler.ts'
 import type { Call, QueryCall } from '../service/call.ts'
 import type { AnyOperation } from '../service/operation.ts'
@@ -146,6 +146,7 @@ export class CommandCall extends ReadCall implements Call {
   readonly #checked: CheckedCall | null
   readonly #idempotency: CallRequest['idempotency']
   readonly #window: CommandWindow
+  readonly #sender: Sender
   #hasSubmitted = false
   #hasFailed = false
 
@@ -162,6 +163,7 @@ export class CommandCall extends ReadCall implements Call {
     this.idempotencyKey = given?.sequence === undefined ? given?.key : `${given.sequence}${given.key}`
     this.#checked = checked
     this.#window = window
+    this.#sender = request.peer
     this.#idempotency = checked?.operation.idempotent ? undefined : request.idempotency
   }
 
@@ -203,7 +205,7 @@ export class CommandCall extends ReadCall implements Call {
       fingerprint: checked === null ? undefined : [checked.name, name, checked.input.given],
       retryOn,
     }
-    const turn = this.#window.enter(this.identity.name)
+    const turn = this.#window.enter(this.#sender)
     // The code of the operation may fail without awaiting this command.
     this.progress = 'in-doubt'
     if (turn !== null)
@@ -212,13 +214,14 @@ export class CommandCall extends ReadCall implements Call {
         throw error
       })
     try {
-      const commands = this.node.submitWith({ idempotency, caller: this.caller, isParsed: true })
+      const onApplied = (costMs: number): void => this.#window.measure(this.#sender, costMs)
+      const commands = this.node.submitWith({ idempotency, caller: this.caller, isParsed: true, onApplied })
       const result = await Reflect.get(commands, name)(input)
-      this.#window.leave()
+      this.#window.leave(this.#sender)
       this.progress = 'applied'
       return result
     } catch (error) {
-      this.#window.leave(error)
+      this.#window.leave(this.#sender, error)
       // The group does not remember the rejection that a blocking command waits out.
       const isRemembered = !(error instanceof Rejection && error.code === retryOn)
       const progress = progressAfter(error)

@@ -14,6 +14,7 @@ import type { RequestError } from '../errors.ts'
 import { CommandWindow } from '../overload/command-window.ts'
 import type { FairScheduler, Requester } from '../overload/fair-scheduler.ts'
 import type { JsonSize } from '../overload/json-values.ts'
+import type { HttpLimits } from '../overload/limits.ts'
 import type { Call, QueryCall } from '../service/call.ts'
 import type { AnyOperation } from '../service/operation.ts'
 import type { Audit, AuditedRequest } from './audit.ts'
@@ -60,6 +61,7 @@ export interface DispatcherOptions {
   readonly replica: Replica
   readonly audit: Audit
   readonly failures: Failures
+  readonly limits: () => HttpLimits
   readonly polls: Polls
   readonly scheduler: FairScheduler
   readonly streams: EventStreams
@@ -86,7 +88,7 @@ export class Dispatcher {
     this.services = services
     this.targets = new Map(services.flatMap(listTargets).map((target) => [target.path, target]))
     this.#options = options
-    this.#window = new CommandWindow(options.replica)
+    this.#window = new CommandWindow(() => options.limits().deadlineMs)
   }
 
   /** Returns the sources of the users who may call a target, or else those of all services. */

@@ -276,7 +276,7 @@ async function open<M extends Machine>(
   const services = keep(new Services(replica, host))
   const collectMetrics = (): Registry => Registry.merge([metrics, service.metrics, ...services.metrics])
   const failures = new Failures(limitErrors(host.log), () => replica.status.primary, options.showsBugs)
-  const dispatching = { replica, audit, failures, polls, scheduler, streams }
+  const dispatching = { replica, audit, failures, limits, polls, scheduler, streams }
   const hasUsers = mounts.some(({ versions }) => versions.some(({ authenticate }) => authenticate))
   const admission = keep(new Admission(service, { insecure: options.insecure ?? false, hasUsers }))
   const { app, endpoint, serve } = await openApp(service, {

@@ -1,46 +1,125 @@
-// services/quorate/simulation shows that leases survive a burst. These tests check the window's own rules.
+// services/quorate/simulation shows that leases and other clients survive a burst. These tests check the window's own rules.
 
-import { setTimeout as sleep } from 'node:timers/promises'
-import { QuorateError, type ReplicaStatus } from '@quorate/core'
+import { setImmediate as turn } from 'node:timers/promises'
+import { QuorateError } from '@quorate/core'
 import { test } from 'uvu'
-import { equal, is } from 'uvu/assert'
-import { CommandWindow } from './command-window.ts'
+import { equal, is, ok } from 'uvu/assert'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
+import { CommandWindow, type Sender } from './command-window.ts'
 
-/** Returns a full window, in which these clients wait. */
-function fill(clients: readonly string[]) {
-  const status = { appliedCommands: 0, applyingMs: 0 }
-  const window = new CommandWindow({ status: status as ReplicaStatus })
-  for (let count = 0; count < 4; count++) is(window.enter('first'), null)
-  const ends: string[] = []
-  for (const client of clients)
-    window.enter(client)?.then(
-      () => ends.push(client),
-      ({ code, outcome }) => ends.push(`${code} ${outcome}`),
-    )
-  return { window, status, ends }
-}
-
-test('waiting clients take turns, and each cheap command makes room for two', async () => {
-  const { window, ends } = fill(['ann', 'ann', 'ann', 'bob', 'bob'])
-  for (let count = 0; count < 2; count++) window.leave()
-  await sleep(0)
-  equal(ends, ['ann', 'bob', 'ann', 'bob'])
+const createSender = (name: string, signal = new AbortController().signal): Sender => ({
+  identity: { name },
+  isClosed: signal.aborted,
+  onClose(listener) {
+    signal.addEventListener('abort', listener)
+    return () => signal.removeEventListener('abort', listener)
+  },
 })
 
-test('costly commands shrink the window, but never close it', async () => {
-  const { window, status, ends } = fill(['ann', 'ann'])
-  Object.assign(status, { appliedCommands: 1, applyingMs: 1_000 })
-  for (let count = 0; count < 4; count++) window.leave()
-  await sleep(0)
-  equal(ends, ['ann'])
+/** A window, and a replica that applies its commands in order. */
+class Group {
+  readonly window: CommandWindow
+  readonly open: { readonly sender: Sender; readonly costMs: number }[] = []
+  readonly failures: string[] = []
+  readonly spentMs: Record<string, number> = {}
+
+  constructor(deadlineMs = 600_000) {
+    this.window = new CommandWindow(() => deadlineMs)
+  }
+
+  submit(name: string, count: number, costMs: number, signal?: AbortSignal): void {
+    for (let place = 0; place < count; place++) {
+      const sender = createSender(name, signal)
+      Promise.resolve(this.window.enter(sender)).then(
+        () => this.open.push({ sender, costMs }),
+        ({ code, outcome }) => this.failures.push(`${code} ${outcome}`),
+      )
+    }
+  }
+
+  /** Applies commands until none is left, or `isOver`. Returns the highest cost of the open ones, after the first 8. */
+  async apply(isOver = (): boolean => false): Promise<number> {
+    let workMsMax = 0
+    for (let count = 0; !isOver(); count++) {
+      await turn()
+      const workMs = this.open.reduce((sum, { costMs }) => sum + costMs, 0)
+      if (count >= 8) workMsMax = Math.max(workMsMax, workMs)
+      const next = this.open.shift()
+      if (next === undefined) break
+      const { name } = next.sender.identity
+      this.spentMs[name] = (this.spentMs[name] ?? 0) + next.costMs
+      this.window.measure(next.sender, next.costMs)
+      this.window.leave(next.sender)
+    }
+    return workMsMax
+  }
+}
+
+test('waiting clients get equal shares of the applying time, whatever their commands cost', async () => {
+  const group = new Group()
+  const costsMs = { ann: 100, bob: 10, eve: 1 }
+  for (const [name, costMs] of Object.entries(costsMs)) group.submit(name, 8_000 / costMs, costMs)
+  await group.apply(() => Object.values(group.spentMs).some((ms) => ms >= 7_000))
+  // A client that needs many open commands for its share gets them only after some round trips.
+  ok(Math.min(...Object.values(group.spentMs)) >= 6_000, JSON.stringify(group.spentMs))
+  await group.apply()
+  equal(group.spentMs, { ann: 8_000, bob: 8_000, eve: 8_000 })
+})
+
+test('the open commands cost 250 ms, also if each has another client', async () => {
+  const group = new Group()
+  for (let client = 0; client < 100; client++) group.submit(`${client}`, 1, 25)
+  is(await group.apply(), 250)
+})
+
+test('a command that costs more than the whole window runs alone', async () => {
+  const group = new Group()
+  group.submit('ann', 12, 1_000)
+  is(await group.apply(), 1_000)
+  equal(group.spentMs, { ann: 12_000 })
+})
+
+test('each cheap command makes room for two', async () => {
+  const group = new Group()
+  group.submit('ann', 20, 1)
+  await group.apply(() => group.spentMs['ann'] === 4)
+  await turn()
+  is(group.open.length, 8)
+  await group.apply()
+})
+
+test('a new client cannot fill the room that the cheap commands of another have made', async () => {
+  const group = new Group()
+  group.submit('ann', 200, 0)
+  await group.apply()
+  group.submit('bob', 20, 100)
+  await turn()
+  is(group.open.length, 4)
+  await group.apply()
+})
+
+test('a waiting command fails as unapplied after the deadline, or if its client has left', async () => {
+  const group = new Group(1)
+  const controller = new AbortController()
+  group.submit('ann', 5, 1)
+  group.submit('bob', 1, 1, controller.signal)
+  controller.abort()
+  group.submit('bob', 1, 1, controller.signal)
+  await waitUntil(() => group.failures.length === 3)
+  equal(group.failures, ['Aborted unapplied', 'Aborted unapplied', 'DeadlineExceeded unapplied'])
+  await group.apply()
+  equal(group.spentMs, { ann: 4 })
 })
 
 test('in a stall, waiting commands fail as unapplied, so that their clients can ask another node', async () => {
-  const { window, ends } = fill(['ann', 'bob'])
-  window.leave(new QuorateError('DeadlineExceeded', 'No response', { outcome: 'unknown' }))
-  await sleep(0)
-  equal(ends, Array(2).fill('DeadlineExceeded unapplied'))
-  is(window.enter('ann'), null)
+  const group = new Group()
+  group.submit('ann', 5, 1)
+  group.submit('bob', 1, 1)
+  const stall = new QuorateError('DeadlineExceeded', 'No response', { outcome: 'unknown' })
+  group.window.leave(createSender('ann'), stall)
+  await turn()
+  equal(group.failures, Array(2).fill('DeadlineExceeded unapplied'))
+  is(group.window.enter(createSender('ann')), null)
 })
 
 test.run()

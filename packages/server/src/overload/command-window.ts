@@ -1,99 +1,218 @@
 // Limits the work that clients have in the log ahead of a renewal. The replicas apply all commands in one order. So if a
-// node submitted 500 commands of 25 ms each, no lease could be renewed for 12 s. Further commands wait here instead, where
-// their clients take turns.
+// node submitted 500 commands of 25 ms each, no lease could be renewed for 12 s. Further commands wait here instead. Their
+// clients get equal shares of the applying time, by deficit round robin.
 //
-// A command's cost is known only afterwards. So the window grows as that of TCP does, and shrinks while it is not used.
+// A command's cost is known only afterwards, so it is estimated from the client's last ones. The estimate may be wrong.
+// So the number of open commands is limited, too, for the node and for each client.
 
-import { QuorateError, type Replica } from '@quorate/core'
+import { QuorateError } from '@quorate/core'
 
 /** The open commands of a node should take no longer to apply than this, in milliseconds. */
 const workMsMax = 250
 
-/** Number of commands that a quiet node submits concurrently. Their cost is not known, and all nodes may do so at once. */
+/** Applying time that a waiting client gets in each round, in milliseconds. */
+const turnMs = 25
+
+/** No command counts for less than this, so that each turn ends. In milliseconds. */
+const costMsMin = 0.01
+
+/** An estimate is the mean of about this many commands. It rises faster than it falls, because leases depend on it. */
+const samplesMax = { rising: 4, falling: 16 }
+
+/** Number of commands that a quiet node or client may have open. Their cost is not known, and all nodes may do so at once. */
 const firstSize = 4
 
-/** The cost is measured at most this often, and the use of the window once in each period. In milliseconds. */
-const everyMs = { sample: 20, period: 1_000 }
+/** The use of the window is measured once in this many milliseconds. */
+const periodMs = 1_000
 
-interface Waiter {
-  resolve(): void
-  reject(error: Error): void
+/** The call that waits for a command. */
+export interface Sender {
+  readonly identity: { readonly name: string }
+  readonly isClosed: boolean
+  onClose(listener: () => void): () => void
+}
+
+/** Ends the wait of a command: with an error, or else with its admission. */
+type Waiter = (error?: QuorateError) => void
+
+interface Estimate {
+  costMs: number
+  samples: number
+}
+
+/** Limits a number of open commands. It grows as TCP's window does, and shrinks while it is not used. */
+class Slots {
+  open = 0
+  #size = firstSize
+  #openMax = 0
+
+  get isFull(): boolean {
+    return this.open >= this.#size
+  }
+
+  take(): void {
+    this.open += 1
+    this.#openMax = Math.max(this.#openMax, this.open)
+  }
+
+  release(isWanted: boolean): void {
+    if (isWanted && this.isFull) this.#size += 1
+    this.open -= 1
+  }
+
+  /** Returns the highest number of open commands in the period. */
+  endPeriod(isLongAgo: boolean): number {
+    const used = isLongAgo ? this.open : this.#openMax
+    this.#size = Math.max(firstSize, Math.min(this.#size, 2 * used))
+    this.#openMax = this.open
+    return used
+  }
+}
+
+/** A client that has commands, or had some in the last period. */
+interface Client extends Estimate {
+  readonly waiters: Set<Waiter>
+  readonly slots: Slots
+  /** Applying time that is left of its turn. It is negative after a command that took more. */
+  creditMs: number
 }
 
 export class CommandWindow {
-  readonly #replica: Pick<Replica, 'status'>
-  /** By client. The first is next. */
-  readonly #waiting = new Map<string, Waiter[]>()
-  #open = 0
-  #size = firstSize
-  #period = { endMs: 0, openMax: 0 }
-  #sample = { atMs: 0, appliedCommands: 0, applyingMs: 0 }
-  /** The size that the last measured cost allows. */
-  #sizeMax = Number.POSITIVE_INFINITY
+  readonly #deadlineMs: () => number
+  readonly #clients = new Map<string, Client>()
+  /** The clients with waiting commands. The first is next. */
+  readonly #line = new Set<Client>()
+  /** The cost of all clients' commands. It is the first estimate for a new client. */
+  readonly #usual: Estimate = { costMs: costMsMin, samples: 0 }
+  readonly #slots = new Slots()
+  /** Estimated cost of the open commands. */
+  #workMs = 0
+  #periodEndMs = 0
 
-  constructor(replica: Pick<Replica, 'status'>) {
-    this.#replica = replica
+  /** @param deadlineMs returns how long a command may wait */
+  constructor(deadlineMs: () => number) {
+    this.#deadlineMs = deadlineMs
   }
 
   /**
    * Takes a place for a command. Call `leave` when it has its outcome.
    *
-   * @returns `null` if there is room now. Otherwise a promise, which rejects with a `QuorateError` if the group stalls
+   * @returns `null` if there is room now. Otherwise a promise. It rejects with a `QuorateError` after the deadline, if the
+   * group stalls, or if the sender closes. The command then has no place
    */
-  enter(client: string): Promise<void> | null {
+  enter(sender: Sender): Promise<void> | null {
     this.#shrinkIfUnused()
-    if (this.#open < this.#size && this.#waiting.size === 0) return this.#admit()
-    const queue = this.#waiting.get(client) ?? []
-    this.#waiting.set(client, queue)
-    return new Promise((resolve, reject) => queue.push({ resolve, reject }))
+    const client = this.#findOrAdd(sender.identity.name)
+    if (this.#line.size === 0 && !client.slots.isFull && this.#hasRoomFor(client)) return this.#admit(client)
+    const turn = this.#wait(client, sender)
+    this.#admitWaiting()
+    return turn
+  }
+
+  /** Notes how long a replica took to apply a command of this sender, in milliseconds. */
+  measure(sender: Sender, costMs: number): void {
+    addSample(this.#usual, costMs)
+    const client = this.#clients.get(sender.identity.name)
+    if (client === undefined) return
+    const correctionMs = client.slots.open * addSample(client, costMs)
+    this.#workMs += correctionMs
+    client.creditMs -= correctionMs
   }
 
   /** @param error the reason if the command has failed */
-  leave(error?: unknown): void {
-    this.#open -= 1
-    this.#measure()
+  leave(sender: Sender, error?: unknown): void {
+    const client = this.#clients.get(sender.identity.name) as Client
+    client.slots.release(client.waiters.size > 0)
+    this.#slots.release(this.#line.size > 0)
+    this.#workMs = this.#slots.open === 0 ? 0 : this.#workMs - client.costMs
     // The waiting commands would fail one window after the other. Their clients can ask another node instead.
     if (
       error instanceof QuorateError &&
       ['DeadlineExceeded', 'NoQuorum', 'Closed', 'Stopped'].includes(error.code)
     ) {
-      const unsent = new QuorateError(error.code, error.message, { outcome: 'unapplied' })
-      for (const waiter of [...this.#waiting.values()].flat()) waiter.reject(unsent)
-      this.#waiting.clear()
+      const failure = unsent(error.code, error.message)
+      for (const { waiters } of this.#line) for (const waiter of waiters) waiter(failure)
     }
-    this.#size = Math.min(this.#size + (this.#waiting.size > 0 ? 1 : 0), this.#sizeMax)
-    for (const [client, queue] of this.#waiting) {
-      if (this.#open >= this.#size) return
-      this.#admit()
-      queue.shift()?.resolve()
-      this.#waiting.delete(client)
-      if (queue.length > 0) this.#waiting.set(client, queue)
+    this.#admitWaiting()
+  }
+
+  #findOrAdd(name: string): Client {
+    let client = this.#clients.get(name)
+    if (client === undefined) {
+      client = { waiters: new Set(), slots: new Slots(), creditMs: 0, costMs: costMsMin, samples: 0 }
+      this.#clients.set(name, client)
+    }
+    return client
+  }
+
+  #hasRoomFor(client: Client): boolean {
+    if (client.samples === 0 && client.slots.open === 0) client.costMs = this.#usual.costMs
+    return this.#slots.open === 0 || (!this.#slots.isFull && this.#workMs + client.costMs <= workMsMax)
+  }
+
+  #wait(client: Client, sender: Sender): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const waiter: Waiter = (error) => {
+        clearTimeout(timer)
+        stopListening()
+        client.waiters.delete(waiter)
+        if (client.waiters.size === 0) this.#line.delete(client)
+        if (error === undefined) resolve()
+        else reject(error)
+      }
+      const expire = (): void => waiter(unsent('DeadlineExceeded', 'The command has waited behind others'))
+      const abort = (): void => waiter(unsent('Aborted', 'The client has disconnected'))
+      const timer = setTimeout(expire, this.#deadlineMs())
+      const stopListening = sender.onClose(abort)
+      if (client.waiters.size === 0) client.creditMs = turnMs
+      client.waiters.add(waiter)
+      this.#line.add(client)
+      if (sender.isClosed) abort()
+    })
+  }
+
+  #admitWaiting(): void {
+    for (const client of this.#line) {
+      for (const waiter of client.waiters) {
+        if (client.creditMs <= 0 || client.slots.isFull) break
+        if (!this.#hasRoomFor(client)) return
+        client.creditMs -= client.costMs
+        this.#admit(client)
+        waiter()
+      }
+      // A client that waits only for its own commands keeps its place.
+      if (client.creditMs > 0 || !this.#line.delete(client)) continue
+      client.creditMs += turnMs
+      this.#line.add(client)
     }
   }
 
-  #admit(): null {
-    this.#open += 1
-    this.#period.openMax = Math.max(this.#period.openMax, this.#open)
+  #admit(client: Client): null {
+    client.slots.take()
+    this.#slots.take()
+    this.#workMs += client.costMs
     return null
   }
 
   #shrinkIfUnused(): void {
     const nowMs = performance.now()
-    const { endMs, openMax } = this.#period
-    if (nowMs < endMs) return
-    const used = Math.max(this.#open, nowMs < endMs + everyMs.period ? openMax : 0)
-    this.#size = Math.min(Math.max(firstSize, Math.min(this.#size, 2 * used)), this.#sizeMax)
-    this.#period = { endMs: nowMs + everyMs.period, openMax: this.#open }
-  }
-
-  #measure(): void {
-    const atMs = performance.now()
-    const before = this.#sample
-    if (atMs < before.atMs + everyMs.sample) return
-    const { appliedCommands, applyingMs } = this.#replica.status
-    if (appliedCommands === before.appliedCommands) return
-    const costMs = (applyingMs - before.applyingMs) / (appliedCommands - before.appliedCommands)
-    this.#sample = { atMs, appliedCommands, applyingMs }
-    this.#sizeMax = costMs > 0 ? Math.max(1, Math.floor(workMsMax / costMs)) : Number.POSITIVE_INFINITY
+    if (nowMs < this.#periodEndMs) return
+    const isLongAgo = nowMs >= this.#periodEndMs + periodMs
+    this.#periodEndMs = nowMs + periodMs
+    this.#slots.endPeriod(isLongAgo)
+    for (const [name, { slots, waiters }] of this.#clients)
+      if (slots.endPeriod(isLongAgo) === 0 && waiters.size === 0) this.#clients.delete(name)
   }
 }
+
+/** Returns by how much the estimate has changed. */
+function addSample(estimate: Estimate, costMs: number): number {
+  estimate.samples += 1
+  const errorMs = Math.max(costMs, costMsMin) - estimate.costMs
+  const changeMs = errorMs / Math.min(estimate.samples, errorMs > 0 ? samplesMax.rising : samplesMax.falling)
+  estimate.costMs += changeMs
+  return changeMs
+}
+
+const unsent = (code: QuorateError['code'], message: string): QuorateError =>
+  new QuorateError(code, message, { outcome: 'unapplied' })

@@ -189,11 +189,17 @@ export class ServiceNode<M extends Machine = Machine> {
   }
 
   /** Like `submit`, with these options of `Replica.with`. In an operation, use `call.submit` instead. */
-  submitWith({ idempotency, caller, isParsed }: Omit<SubmitOptions, keyof CallOptions>): Commands<M> {
+  submitWith({
+    idempotency,
+    caller,
+    isParsed,
+    onApplied,
+  }: Omit<SubmitOptions, keyof CallOptions>): Commands<M> {
     const { majority, load } = this.#host
     majority.check()
     return load.timed(
-      this.replica.with({ deadlineMs: this.limits.deadlineMs, idempotency, caller, isParsed }).submit,
+      this.replica.with({ deadlineMs: this.limits.deadlineMs, idempotency, caller, isParsed, onApplied })
+        .submit,
     )
   }
 
