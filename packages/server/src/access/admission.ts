@@ -27,6 +27,11 @@ const operatorConnections = new WeakSet<Socket>()
 /** Lets everybody who sends requests on this connection act as an operator. */
 export const trust = (connection: Socket): unknown => operatorConnections.add(connection)
 
+const admittedConnections = new WeakSet<Socket>()
+
+/** Returns whether any request on this connection has been admitted. */
+export const isAdmitted = (connection: Socket): boolean => admittedConnections.has(connection)
+
 /** Returns `socket` for the operator's socket, and otherwise the client's IP address. */
 export const findAddress = (socket: Socket): string =>
   operatorConnections.has(socket) ? 'socket' : (socket.remoteAddress ?? 'unknown')
@@ -115,7 +120,7 @@ export class Admission {
     const { insecure, hasUsers } = this.#options
     const mayBeUser = hasUsers && token !== undefined && !isGroupToken(node, token)
     const user = mayBeUser && (await this.#admitUser(findUserSources(), token))
-    if (user) return user
+    if (user) return note(socket, user)
     const isCurrent =
       presented !== null && needsCurrentState(node, mayChange, presented) && (await catchUp(node))
     const identity = presented === null ? undefined : identify(node, presented)
@@ -123,14 +128,10 @@ export class Admission {
       const checkAgain = () =>
         identify(node, presented) === undefined ? deny(node, presented, true) : undefined
       // A foreign web page has no token. But a browser sends its client certificate automatically.
-      return this.#watched({
-        identity,
-        credential: presented.sha256,
-        isDeliberate: presented.kind === 'token',
-        checkAgain,
-      })
+      const isDeliberate = presented.kind === 'token'
+      return note(socket, this.#watched({ identity, credential: presented.sha256, isDeliberate, checkAgain }))
     }
-    if (insecure && !mayBeUser) return { identity: anybody, isDeliberate: false, ...lasting }
+    if (insecure && !mayBeUser) return note(socket, { identity: anybody, isDeliberate: false, ...lasting })
     if (presented !== null) throw deny(node, presented, isCurrent)
     throw unauthorized('This request needs an access token. In HTTP, send it as Authorization: Bearer TOKEN')
   }
@@ -160,6 +161,11 @@ export class Admission {
       end(denial)
     }
   }
+}
+
+function note(socket: Socket, admitted: Admitted): Admitted {
+  admittedConnections.add(socket)
+  return admitted
 }
 
 /** A node that is cut off does not know the newest tokens, and no node knows those that were revoked. */

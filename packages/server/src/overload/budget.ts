@@ -1,22 +1,24 @@
-// Shares memory among clients. The users of a service have a separate total, so they cannot take the room of the group's own
-// identities.
+// Shares memory among clients. Each kind of client has a separate total.
 
-import { isUserClient } from './fair-scheduler.ts'
+import { type ClientKind, findKind } from './clients.ts'
+
+/** The part of the total that strangers get. A client with a token is one only until its first call is admitted. */
+const strangersShare = 1 / 16
 
 export class Budget {
   readonly #byClient = new Map<string, number>()
-  readonly #freeBytes: { users: number; others: number }
-  readonly #clientBytesMax: number
+  readonly #bytesMax: Readonly<Record<ClientKind, number>>
+  readonly #freeBytes: Record<ClientKind, number>
 
-  /** @param bytesMax the total of all users, and also that of all other clients */
+  /** @param bytesMax the total of all identities, and also that of all users */
   constructor(bytesMax: number) {
-    this.#freeBytes = { users: bytesMax, others: bytesMax }
-    this.#clientBytesMax = bytesMax / 2
+    this.#bytesMax = { identities: bytesMax, users: bytesMax, strangers: strangersShare * bytesMax }
+    this.#freeBytes = { ...this.#bytesMax }
   }
 
   /** A client may use as much as is still free, so it always leaves room for others. */
   hasRoom(client: string): boolean {
-    return (this.#byClient.get(client) ?? 0) < this.#freeBytes[choosePool(client)]
+    return (this.#byClient.get(client) ?? 0) < this.#freeBytes[findKind(client)]
   }
 
   /** Counts bytes as used, even without room, until the returned function is called. */
@@ -31,9 +33,8 @@ export class Budget {
     if (after === 0) this.#byClient.delete(client)
     else this.#byClient.set(client, after)
     // A client that exceeds its half takes nothing more from the others.
-    const most = this.#clientBytesMax
-    this.#freeBytes[choosePool(client)] -= Math.min(after, most) - Math.min(before, most)
+    const kind = findKind(client)
+    const most = this.#bytesMax[kind] / 2
+    this.#freeBytes[kind] -= Math.min(after, most) - Math.min(before, most)
   }
 }
-
-const choosePool = (client: string) => (isUserClient(client) ? 'users' : 'others')

@@ -5,6 +5,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import type { Backlog, Holder } from './backlog.ts'
+import { nameStranger } from './clients.ts'
 import type { FairScheduler } from './fair-scheduler.ts'
 
 /**
@@ -49,7 +50,7 @@ function cutPiece(bytes: Buffer, start: number, request: IncomingMessage | null)
 }
 
 export class Connection implements Holder {
-  /** The proven identity of the current or last request, or otherwise the address. */
+  /** The client of the current or last request. It is a stranger until the request is admitted. */
   client: string
   /** See `Responder`. The node sees progress only when the client has read a third of the kernel's buffer. */
   readonly stalledMs = 10_000
@@ -72,7 +73,7 @@ export class Connection implements Holder {
 
   /** @param socket a new connection, on which the HTTP server already listens */
   constructor(socket: Socket, scheduler: FairScheduler, backlog: Backlog) {
-    this.#address = `address ${socket.remoteAddress}`
+    this.#address = nameStranger(socket.remoteAddress)
     this.client = this.#address
     this.#socket = socket
     this.#scheduler = scheduler

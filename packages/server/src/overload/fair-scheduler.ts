@@ -2,6 +2,8 @@
 // remaining work waits, so that the replica, timers and the watchdog keep running. Clients then take turns. While the
 // node is not busy, nothing waits.
 
+import { type ClientKind, findKind } from './clients.ts'
+
 /** A node starts no further work for clients once a turn of the event loop has taken this many milliseconds. */
 export const turnMs = 10
 
@@ -20,7 +22,7 @@ type Queues = Readonly<Record<Stage, Task[]>>
 export const nobody = ''
 
 /** Returns whether a client is a user of a service. */
-export const isUserClient = (client: string): boolean => client.startsWith('identity user:')
+export const isUserClient = (client: string): boolean => findKind(client) === 'users'
 
 /** The connection or the call for which a task runs. A client's name alone stands for one that never closes. */
 export type Requester = string | { readonly client: string; readonly isOpen: boolean }
@@ -33,10 +35,13 @@ export const hasLeft = (requester: Requester): boolean => typeof requester !== '
 
 export class FairScheduler {
   /** Waiting work by client. The first client is next. */
-  readonly #users = new Map<string, Queues>()
-  readonly #others = new Map<string, Queues>()
-  /** The two kinds of clients go first in turn. Otherwise, each further user would delay the group's own identities. */
-  readonly #lines = [this.#users, this.#others]
+  readonly #lines: Readonly<Record<ClientKind, Map<string, Queues>>> = {
+    identities: new Map(),
+    users: new Map(),
+    strangers: new Map(),
+  }
+  /** The kinds of clients go first in turn. Otherwise, each further user or address would delay the group's own identities. */
+  readonly #order = new Set(Object.values(this.#lines))
   /** End of this turn; `null` until work is done in it. */
   #endMs: number | null = null
   #client: Requester = nobody
@@ -87,7 +92,8 @@ export class FairScheduler {
   }
 
   get #hasWaiting(): boolean {
-    return this.#users.size + this.#others.size > 0
+    const { identities, users, strangers } = this.#lines
+    return identities.size + users.size + strangers.size > 0
   }
 
   #startTurn(): void {
@@ -113,7 +119,7 @@ export class FairScheduler {
 
   #enqueue(requester: Requester, stage: Stage, task: Task): void {
     const client = clientName(requester)
-    const line = isUserClient(client) ? this.#users : this.#others
+    const line = this.#lines[findKind(client)]
     const queues = line.get(client) ?? { send: [], encode: [], resume: [], handle: [], begin: [] }
     queues[stage].push(() => this.runFor(requester, task))
     line.set(client, queues)
@@ -124,8 +130,10 @@ export class FairScheduler {
     if (this.#givesWayToConnections()) return void setImmediate(this.#nextTurn)
     this.#endMs = null
     if (this.#hasWaiting) this.#startTurn()
-    for (const line of this.#lines.reverse()) {
-      if (line.size === 0) continue
+    const waiting = [...this.#order].filter(({ size }) => size > 0)
+    const [first] = waiting
+    if (first !== undefined && this.#order.delete(first)) this.#order.add(first)
+    for (const line of waiting) {
       await this.#serve(line)
       if (!this.hasTime()) return
     }

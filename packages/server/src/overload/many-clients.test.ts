@@ -1,4 +1,4 @@
-// A service can have any number of users, so a limit for each client is not enough.
+// A service can have any number of users, and a stranger any number of addresses. So a limit for each client is not enough.
 
 import { test } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
@@ -31,6 +31,9 @@ test('users and the identities of the group have separate totals', () => {
 for (const [many, one] of [
   ['identity user:', 'identity root'],
   ['identity token', 'identity user:ann'],
+  ['address 10.0.0.', 'identity root'],
+  ['address 10.0.0.', 'identity user:ann'],
+  ['identity token', 'address 10.0.0.1'],
 ] as const)
   test(`'${one}' does not wait for the turn of each '${many}…'`, async () => {
     const scheduler = new FairScheduler()

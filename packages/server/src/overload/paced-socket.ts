@@ -4,6 +4,7 @@
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import type { Backlog, Holder } from './backlog.ts'
+import { nameStranger } from './clients.ts'
 import type { FairScheduler } from './fair-scheduler.ts'
 
 /** Returns how many of the next bytes the parser receives in one step. */
@@ -12,7 +13,7 @@ type Cut = (bytes: Buffer) => number
 const none = Buffer.alloc(0)
 
 export class PacedSocket extends Duplex implements Holder {
-  /** The proven identity of the last call that had one, and otherwise the address. */
+  /** The client of the last call that was admitted, and otherwise a stranger. */
   client: string
   readonly #socket: Socket
   readonly #scheduler: FairScheduler
@@ -23,7 +24,7 @@ export class PacedSocket extends Duplex implements Holder {
 
   constructor(socket: Socket, scheduler: FairScheduler, backlog: Backlog, cut: Cut) {
     super({ readableHighWaterMark: 0 })
-    this.client = `address ${socket.remoteAddress}`
+    this.client = nameStranger(socket.remoteAddress)
     this.#socket = socket
     this.#scheduler = scheduler
     this.#backlog = backlog

@@ -20,6 +20,7 @@ import { type FairScheduler, hasLeft, nobody } from '../overload/fair-scheduler.
 import type { HttpLimits } from '../overload/limits.ts'
 import type { Log } from '../overload/log-limits.ts'
 import { limitErrors } from '../overload/log-limits.ts'
+import { SharedReads } from '../overload/shared-reads.ts'
 import type { FindProblems, NewEvent, OtherGroup, ProblemOptions } from './reports.ts'
 import { Topics } from './topics.ts'
 
@@ -105,6 +106,8 @@ export class ServiceNode<M extends Machine = Machine> {
   /** Metrics of this service: `new Gauge({ …, registers: [node.metrics] })` adds one. */
   readonly metrics: Registry = new Registry()
   readonly log: Log
+  readonly #barriers = new SharedReads(() => this.replica.barrier({ deadlineMs: this.limits.deadlineMs }))
+  readonly #probes = new SharedReads(() => this.replica.probe({ deadlineMs: this.limits.deadlineMs }))
   readonly #host: NodeHost
   /** Starts the names of the service's settings. It is empty, or the name of a part with a dot. */
   readonly #prefix: string
@@ -219,13 +222,13 @@ export class ServiceNode<M extends Machine = Machine> {
   /** Like `read`, for routes that need no state. It also works while the group runs an older version of the machine. */
   barrier(): Promise<void> {
     this.#host.majority.check()
-    return this.replica.barrier({ deadlineMs: this.limits.deadlineMs })
+    return this.#barriers.read()
   }
 
   /** Like `barrier`, but through the ring, so that it notices a hung Corosync daemon. */
   probe(): Promise<void> {
     this.#host.majority.check()
-    return this.replica.probe({ deadlineMs: this.limits.deadlineMs })
+    return this.#probes.read()
   }
 
   /** Like `read`. If `isStale` is true, returns this replica's own state without asking the group. */

@@ -11,6 +11,7 @@ import { type Admission, anonymous, readToken } from '../../access/admission.ts'
 import { checkRule } from '../../access/rules.ts'
 import type { Backlog } from '../../overload/backlog.ts'
 import type { Backpressure } from '../../overload/backpressure.ts'
+import { nameAdmitted } from '../../overload/clients.ts'
 import type { FairScheduler, Stage } from '../../overload/fair-scheduler.ts'
 import type { Log } from '../../overload/log-limits.ts'
 import { cutHttp2Frames, PacedSocket } from '../../overload/paced-socket.ts'
@@ -207,7 +208,7 @@ export class GrpcServer {
     }
     if (watch !== undefined) exchange.onEnd(watch(cutOff))
     connection.rejections = 0
-    if (identity.isProven) connection.paced.client = `identity ${identity.name}`
+    connection.paced.client = nameAdmitted(identity, address)
     if (!connection.isKnown && !session.destroyed) session.settings({ maxConcurrentStreams: callsMax.known })
     connection.isKnown = true
     return [method, call]

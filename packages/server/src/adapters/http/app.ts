@@ -11,7 +11,7 @@ import Fastify, {
   LogController,
 } from 'fastify'
 import { serializerCompiler, type ZodTypeProvider } from 'fastify-type-provider-zod'
-import type { Admission } from '../../access/admission.ts'
+import { type Admission, isAdmitted } from '../../access/admission.ts'
 import type { Dispatcher, DispatcherOptions } from '../../dispatch/dispatcher.ts'
 import { RequestError } from '../../errors.ts'
 import { Backlog } from '../../overload/backlog.ts'
@@ -77,6 +77,7 @@ export async function openApp(node: ServiceNode, options: AppOptions): Promise<H
   const requestLog = failures.log
   app.setChildLoggerFactory(() => requestLog)
   const port = new Port(app.server, {
+    isAdmitted,
     arrived: () => scheduler.noteConnection(),
     failed: (error) => requestLog.error(error, 'This node cannot accept a connection'),
   })

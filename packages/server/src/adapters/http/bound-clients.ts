@@ -11,6 +11,7 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import type { Registry } from 'prom-client'
 import type { Backlog } from '../../overload/backlog.ts'
 import type { Backpressure } from '../../overload/backpressure.ts'
+import { nameAdmitted } from '../../overload/clients.ts'
 import { Connection } from '../../overload/connection.ts'
 import { type FairScheduler, nobody, type Requester, type Stage } from '../../overload/fair-scheduler.ts'
 import { measureBytes, Parts, partLength } from '../../overload/parts.ts'
@@ -97,7 +98,8 @@ export function boundClients(
     const connection = connections.get(request.raw.socket)
     // Public routes have no identity.
     const identity = request.identity as Identity | undefined
-    if (connection !== undefined && identity?.isProven) connection.client = `identity ${identity.name}`
+    if (connection !== undefined && identity !== undefined)
+      connection.client = nameAdmitted(identity, request.raw.socket.remoteAddress)
     done(null, payload)
   })
   app.addHook('preHandler', (request, { raw: response }, done) => {

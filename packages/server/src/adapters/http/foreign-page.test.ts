@@ -3,14 +3,14 @@
 import { hostname } from 'node:os'
 import { test } from 'uvu'
 import { is } from 'uvu/assert'
-import { denialOfForeignPage } from './foreign-page.ts'
+import { denialOfForeignOrigin, denialOfForeignPage } from './foreign-page.ts'
 
 type Headers = Readonly<Record<string, string>>
 
 const urls = ['http://10.0.0.1:8080', 'https://node2.example:8443', 'http://127.0.0.1:8081']
 
 const isRefused = (headers: Headers, hosts: readonly string[] = [], method = 'POST'): boolean =>
-  denialOfForeignPage({ method, headers }, { hosts, urls: () => urls }) !== null
+  denialOfForeignPage({ method, headers, socket: {} }, { hosts, urls: () => urls }) !== null
 
 test('an unknown host name is refused, but not an address or a name of this host', () => {
   for (const host of [
@@ -59,6 +59,24 @@ test('a request may come from the page of any node, and may use the host name of
     for (const site of [{}, { 'sec-fetch-site': 'cross-site' }])
       is(isRefused({ host, origin, ...site }), expected, origin)
   is(isRefused({ host: 'node2.example:8443' }), false)
+})
+
+test('on a connection with TLS, a page without TLS gets no use of a client certificate', () => {
+  const names = { hosts: ['app.example'], urls: () => urls }
+  for (const [host, origin, deniesHandshake, deniesCertificate] of [
+    ['10.0.0.3:8443', 'https://10.0.0.3:8443', false, false],
+    ['10.0.0.3:8443', 'http://10.0.0.3:8443', true, true],
+    ['10.0.0.3', 'http://10.0.0.3', true, true],
+    ['10.0.0.3:443', 'https://10.0.0.3', false, false],
+    // These pages may use a token. But anybody on the network can forge them.
+    ['app.example', 'http://app.example', false, true],
+    ['10.0.0.3:8443', 'http://10.0.0.1:8080', false, true],
+    ['10.0.0.3:8443', 'http://localhost:8081', false, false],
+  ] as const) {
+    const request = { method: 'GET', headers: { host, origin }, socket: { encrypted: true } }
+    is(denialOfForeignOrigin(request, names) !== null, deniesHandshake, origin)
+    is(denialOfForeignPage(request, names) !== null, deniesCertificate, origin)
+  }
 })
 
 test('a foreign page may link to the service, but not send a form', () => {

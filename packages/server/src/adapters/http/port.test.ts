@@ -15,11 +15,18 @@ const ca = await createCa()
 const pair = await certifyNode(ca, 1, ['127.0.0.1', '127.0.0.2'])
 
 async function openPort(limits: Partial<PortLimits> = {}, arrived = (): void => {}) {
-  const http = createServer(({ socket }, response) =>
-    response.end('encrypted' in socket ? 'secure' : 'plain'),
-  )
+  const admitted = new Set<Socket>()
+  const http = createServer(({ socket, url }, response) => {
+    if (url === '/admit') admitted.add(socket)
+    response.end('encrypted' in socket ? 'secure' : 'plain')
+  })
+  http.keepAliveTimeout = 0
   const patient = { ...readPortLimits(), arrivalMs: 600_000, ...limits }
-  const port = new Port(http, { arrived, failed: (error) => unreachable(error.message) }, patient)
+  const port = new Port(
+    http,
+    { arrived, failed: (error) => unreachable(error.message), isAdmitted: (socket) => admitted.has(socket) },
+    patient,
+  )
   port.secure(pair)
   const number = await port.listen(0, '127.0.0.1')
   return {
@@ -47,6 +54,13 @@ async function shakeHands(socket: Socket): Promise<Socket> {
 async function ask(socket: Socket): Promise<string | undefined> {
   socket.write('GET / HTTP/1.0\r\n\r\n')
   return (await text(socket)).split('\r\n\r\n')[1]
+}
+
+/** Sends a request, and keeps the connection. */
+async function use(socket: Socket, path: string): Promise<Socket> {
+  socket.write(`GET ${path} HTTP/1.1\r\nhost: localhost\r\n\r\n`)
+  await once(socket, 'data')
+  return socket.pause()
 }
 
 const untilClosed = (socket: Socket): Promise<unknown> =>
@@ -102,9 +116,21 @@ test('a host with many unfinished connections loses its own oldest, and not thos
 test('connections cannot use up the open files of the process', async () => {
   is(3 * readPortLimits().connectionsMax < Number(execFileSync('sh', ['-c', 'ulimit -n'])), true)
   await using open = await openPort({ connectionsMax: 2 })
-  const [secure, silent] = [await shakeHands(await open.connect()), await open.connect()]
+  const [secure, silent] = [await use(await shakeHands(await open.connect()), '/admit'), await open.connect()]
   await untilClosed(await open.connect())
   equal([await ask(secure), await ask(silent)], ['secure', 'plain'])
+})
+
+test('a full port closes the connections of strangers, first those of the host with the most', async () => {
+  await using open = await openPort({ connectionsMax: 5 })
+  const known = await use(await shakeHands(await open.connect('127.0.0.3')), '/admit')
+  const probe = await use(await open.connect(), '/')
+  const flood: Socket[] = []
+  for (let count = 0; count < 3; count++) flood.push(await use(await open.connect('127.0.0.3'), '/'))
+  const closed = untilClosed(flood[0] as Socket)
+  is(await ask(await open.connect('127.0.0.4')), 'plain')
+  await closed
+  equal([await ask(known), await ask(probe)], ['secure', 'plain'])
 })
 
 test('connections continue when the port moves to other addresses, or gets another certificate', async () => {

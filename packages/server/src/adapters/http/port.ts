@@ -10,7 +10,7 @@ import type { TlsPair } from '../tls/files.ts'
 import { isLoopback, listen } from './listen.ts'
 
 export interface PortLimits {
-  /** Further connections are closed immediately. */
+  /** A further connection replaces that of a stranger. If there is none, it is closed immediately. */
   readonly connectionsMax: number
   /** Maximum number of connections whose protocol is not known yet, because they are silent or in their handshake. */
   readonly arrivalsMax: number
@@ -60,6 +60,8 @@ export interface PortListener {
   arrived(): void
   /** Receives the errors that make the port lose a new connection. */
   failed(error: Error): void
+  /** Returns false for the connection of a stranger. */
+  isAdmitted(socket: Socket): boolean
 }
 
 interface Arrival {
@@ -80,6 +82,9 @@ export class Port {
   readonly #limits: PortLimits
   /** Connections whose protocol is not known yet, by their ends. The oldest comes first. */
   readonly #arrivals = new Map<string, Arrival>()
+  /** Served connections that may belong to strangers, with their addresses. The oldest comes first. */
+  readonly #strangers = new Map<Socket, string>()
+  #connections = 0
   #tls: TlsServer | null = null
   #closed: Promise<void> | undefined
 
@@ -87,7 +92,6 @@ export class Port {
     this.#listener = listener
     this.#http = http
     this.#limits = limits
-    this.#server.maxConnections = limits.connectionsMax
     this.#server.on('error', (error: NodeJS.ErrnoException) => {
       // `listen` throws the others.
       if (error.syscall === 'accept') listener.failed(error)
@@ -145,6 +149,10 @@ export class Port {
     const address = socket.remoteAddress
     // The client has already reset the connection.
     if (address === undefined) return void socket.destroy()
+    if (this.#connections >= this.#limits.connectionsMax && !this.#closeStrangers())
+      return void socket.destroy()
+    this.#connections += 1
+    socket.once('close', () => this.#connections--)
     if (!isLoopback(address)) exposed.add(socket)
     this.#listener.arrived()
     this.#watch(socket, address)
@@ -156,6 +164,8 @@ export class Port {
 
   #serve(socket: Socket, speaksHttp2: boolean): void {
     this.#forget(describeEnds(socket))
+    this.#strangers.set(socket, socket.remoteAddress ?? '')
+    socket.once('close', () => this.#strangers.delete(socket))
     hand(this.#http, socket, speaksHttp2)
   }
 
@@ -171,7 +181,7 @@ export class Port {
     socket.once('close', () => {
       if (this.#arrivals.get(ends)?.socket === socket) this.#forget(ends)
     })
-    if (this.#arrivals.size > this.#limits.arrivalsMax) this.#makeRoom()
+    if (this.#arrivals.size > this.#limits.arrivalsMax) this.#closeSomeArrivals()
   }
 
   #forget(ends: string): void {
@@ -179,17 +189,41 @@ export class Port {
     this.#arrivals.delete(ends)
   }
 
-  /** Closes the oldest arrival of the address that has the most, so that one host cannot keep the others out. */
-  #makeRoom(): void {
-    const counts = new Map<string, number>()
-    for (const { address } of this.#arrivals.values()) counts.set(address, (counts.get(address) ?? 0) + 1)
-    const most = Math.max(...counts.values())
-    for (const [ends, { socket, address }] of this.#arrivals) {
-      if (counts.get(address) !== most) continue
+  #closeSomeArrivals(): void {
+    for (const [ends, { socket }] of chooseToClose([...this.#arrivals], ([, { address }]) => address)) {
       this.#forget(ends)
-      return void socket.destroy()
+      socket.destroy()
     }
   }
+
+  /** Returns false if no stranger has a connection. */
+  #closeStrangers(): boolean {
+    for (const socket of this.#strangers.keys())
+      if (this.#listener.isAdmitted(socket)) this.#strangers.delete(socket)
+    const chosen = chooseToClose([...this.#strangers], ([, address]) => address)
+    for (const [socket] of chosen) {
+      this.#strangers.delete(socket)
+      socket.destroy()
+    }
+    return chosen.length > 0
+  }
+}
+
+/**
+ * Returns the oldest connections of the addresses that have the most, so that one host cannot keep the others out. It
+ * returns one in 64, because it looks at all of them.
+ *
+ * @param connections the oldest comes first
+ */
+function chooseToClose<T>(connections: readonly T[], findAddress: (connection: T) => string): T[] {
+  const counts = new Map<string, number>()
+  const ranked = connections.toReversed().map((connection) => {
+    const count = (counts.get(findAddress(connection)) ?? 0) + 1
+    counts.set(findAddress(connection), count)
+    return { connection, count }
+  })
+  ranked.sort((a, b) => a.count - b.count)
+  return ranked.slice(-Math.ceil(ranked.length / 64)).map(({ connection }) => connection)
 }
 
 /** Names a connection. A TLS socket has the same name as the socket below it, to which it has no public reference. */

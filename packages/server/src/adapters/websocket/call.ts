@@ -18,6 +18,7 @@ import type { Target } from '../../dispatch/services.ts'
 import { RequestError } from '../../errors.ts'
 import type { Backlog, Holder } from '../../overload/backlog.ts'
 import type { Backpressure, Responder } from '../../overload/backpressure.ts'
+import { nameAdmitted } from '../../overload/clients.ts'
 import type { JsonSize } from '../../overload/json-values.ts'
 import { cutPart, measureBytes } from '../../overload/parts.ts'
 import { strict } from '../../service/schemas.ts'
@@ -162,7 +163,7 @@ export class WebSocketCall implements Peer, PartSource {
   #identify({ newest }: Target, { identity, credential, watch }: Admitted): void {
     this.identity = identity
     this.credential = credential ?? null
-    if (identity.isProven) this.#countFor(`identity ${identity.name}`)
+    this.#countFor(nameAdmitted(identity, this.#connection.request.socket.remoteAddress))
     if (watch !== undefined && !newest.survivesCredential) this.#listeners.push(watch(() => this.end()))
   }
 

@@ -14,6 +14,7 @@ import type { Admitted } from '../../access/admission.ts'
 import type { Target } from '../../dispatch/services.ts'
 import { RequestError } from '../../errors.ts'
 import type { Holder } from '../../overload/backlog.ts'
+import { nameAdmitted } from '../../overload/clients.ts'
 import { measureJson } from '../../overload/json-values.ts'
 import type { PacedSocket } from '../../overload/paced-socket.ts'
 import { denialOfForeignPage } from '../http/foreign-page.ts'
@@ -94,7 +95,7 @@ export class WebSocketConnection implements Holder {
     this.outbox.send(pong)
   }
 
-  /** The proven identity of the last call that had one, and otherwise the address. */
+  /** The client of the last call that was admitted, and otherwise a stranger. */
   get client(): string {
     return this.#socket.client
   }
@@ -140,7 +141,7 @@ export class WebSocketConnection implements Holder {
     const admitted = await admission.admit(this.request.socket, this.#token, mayChange, findUserSources)
     const denial = admitted.isDeliberate ? null : denialOfForeignPage(this.request, names)
     if (denial !== null) throw new RequestError(403, 'forbidden', denial)
-    if (admitted.identity.isProven) this.#socket.client = `identity ${admitted.identity.name}`
+    this.#socket.client = nameAdmitted(admitted.identity, this.request.socket.remoteAddress)
     this.#usedAtMs = performance.now()
     return admitted
   }

@@ -2,6 +2,7 @@
 
 import { once } from 'node:events'
 import { get } from 'node:http'
+import { mock } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
@@ -207,6 +208,51 @@ test('calls beyond the budget wait, also after cancellations, and another client
   await waitUntil(() => gates.length === 3_000 - running)
   openGates()
   await calls
+})
+
+test('strangers who confirm no responses leave an identity its whole budget', async () => {
+  await using secure = await openGroup({ insecure: false })
+  const token = await secure.createToken('ann', { role: 'client' })
+  // The error quotes the path, and so is sent in parts.
+  const path = JSON.stringify('\u0001'.repeat(200))
+  const strangers: RawSocket[] = []
+  for (let host = 2; host < 10; host++) {
+    const socket = await RawSocket.open(secure.url(1), { autoPong: false, localAddress: `127.0.0.${host}` })
+    for (let id = 1; id <= 1_000; id++) socket.webSocket.send(`["call",${id},${path}]`)
+    strangers.push(socket)
+  }
+  // A node that has stopped reading a connection says so with pongs.
+  await waitUntil(() => strangers.some(({ heads }) => heads.filter(([type]) => type === 'pong').length > 1))
+  await using client = connect<typeof service>(secure.url(1), { ...patient, token })
+  const calls = Promise.allSettled(Array.from({ length: 1_900 }, () => client.query.gated()))
+  try {
+    await waitUntil(
+      () => gates.length === 1_900,
+      () => `${gates.length} calls run`,
+    )
+  } finally {
+    for (const socket of strangers) socket.webSocket.terminate()
+    openGates()
+  }
+  await calls
+})
+
+test('health checks and unknown tokens leave the open reads to identities', async () => {
+  await using secure = await openGroup({ insecure: false })
+  const { app, replica } = secure.node(1)
+  const kinds = [{ url: '/healthz' }, { url: '/queries/admin/time', headers: { authorization: 'Bearer x' } }]
+  for (const request of kinds) {
+    let readsMax = 0
+    for (const name of ['probe', 'barrier'] as const)
+      mock.method(replica, name, function (this: typeof replica, ...options: []) {
+        readsMax = Math.max(readsMax, replica.status.pending.reads)
+        return Object.getPrototypeOf(this)[name].apply(this, options)
+      })
+    const responses = await Promise.all(Array.from({ length: 200 }, () => app.inject(request)))
+    mock.restoreAll()
+    equal(new Set(responses.map(({ statusCode }) => statusCode)), new Set([request.headers ? 401 : 200]))
+    ok(readsMax > 0 && readsMax <= 20, `${request.url}: ${readsMax}`)
+  }
 })
 
 test('a call that waits keeps only its own message in memory, and not its frame', async () => {

@@ -1,0 +1,19 @@
+// The names under which limits count clients. A service can have any number of users, and a stranger any number of
+// addresses. So each kind of client has its own totals, and cannot use up what the group's own identities need.
+
+import type { Identity } from '@quorate/client'
+
+/** `strangers` are not admitted yet, were rejected, or use a route that needs no token. */
+export type ClientKind = 'identities' | 'users' | 'strangers'
+
+/** Returns the name of a client until it is admitted. */
+export const nameStranger = (address: string | undefined): string => `address ${address}`
+
+/** Returns the name of an admitted client. Those of an insecure node differ only by their addresses. */
+export const nameAdmitted = ({ name, isProven }: Identity, address: string | undefined): string =>
+  isProven ? `identity ${name}` : `anybody ${address}`
+
+export function findKind(client: string): ClientKind {
+  if (client.startsWith('address ')) return 'strangers'
+  return client.startsWith('identity user:') ? 'users' : 'identities'
+}
