@@ -15,21 +15,18 @@ interface ServeOptions extends JobOptions {
   readonly tlsCert?: string | undefined
 }
 
+export const createParts = (options: ServeOptions) => ({
+  locks: lockService,
+  store: storeService,
+  jobs: jobService((node) => ({ ...runnerOptions(options), holdLock: lockHolder(node.findPart(locks)) })),
+  cluster: clusterService({
+    port: options.port ?? defaultPort,
+    hasOwnCertificate: options.tlsCert !== undefined,
+  }),
+})
+
 export const createService = (options: ServeOptions) =>
-  combineServices({
-    name: 'quorate',
-    version: 1,
-    build: version,
-    parts: {
-      locks: lockService,
-      store: storeService,
-      jobs: jobService((node) => ({ ...runnerOptions(options), holdLock: lockHolder(node.findPart(locks)) })),
-      cluster: clusterService({
-        port: options.port ?? defaultPort,
-        hasOwnCertificate: options.tlsCert !== undefined,
-      }),
-    },
-  })
+  combineServices({ name: 'quorate', version: 1, build: version, parts: createParts(options) })
 
 /** The service with the options of `--dev`. */
 export const service = createService({ dev: true })

@@ -59,7 +59,8 @@ const methods = new Map(
     .flatMap((service) => service.methodsArray.map((method) => [`${service.name}/${method.name}`, method])),
 )
 
-function makeTarget(title: string, json: object): EtcdTarget {
+/** @param title such as `KV/Put` */
+export function makeTarget(title: string, json: object): EtcdTarget {
   const { name, parent, resolvedRequestType, requestStream } = methods.get(title) as protobuf.Method
   const [service, type] = [parent as protobuf.Service, resolvedRequestType as Type]
   return {
