@@ -2,9 +2,17 @@
 
 export type { TokenOptions } from './access/identities.ts'
 export { checkUnrestricted } from './access/prefixes.ts'
-export { checkRole } from './access/rules.ts'
-export { type RpcCall, RpcError, type RpcMetadata, type RpcMethod, rpcCodes } from './adapters/grpc/calls.ts'
-export { describeRequest } from './adapters/http/access.ts'
+export { checkRule } from './access/rules.ts'
+export {
+  type RpcCall,
+  RpcError,
+  type RpcMetadata,
+  type RpcMethod,
+  type RpcRule,
+  rpcCodes,
+  type StreamItem,
+} from './adapters/grpc/calls.ts'
+export { allowRpc, beginHttpCall } from './adapters/grpc/over-http.ts'
 export { condition, conditionOf, tagOf } from './adapters/http/conditions.ts'
 export { listen } from './adapters/http/listen.ts'
 export { openOperatorSocket } from './adapters/http/operator-socket.ts'
@@ -17,6 +25,8 @@ export { interruption, serveCommand } from './cli/serve.ts'
 export { writeAudit } from './dispatch/audit.ts'
 export { Dispatcher } from './dispatch/dispatcher.ts'
 export { eventText } from './dispatch/event-streams.ts'
+export { CommandWindow } from './overload/command-window.ts'
+export { measureJson } from './overload/json-values.ts'
 export { type HttpLimits, hasShare, Quota, searchMs } from './overload/limits.ts'
 export { cliName } from './service/cli-name.ts'
 export { defineStatelessService, type ServicePart } from './service/define-service.ts'

@@ -12,9 +12,9 @@ const { open } = Watches.prototype
 export const seededFaults = {
   /** A read of present keys does not ask the group. */
   'stale-reads'(): void {
-    KeyValueStore.prototype.transact = function (identity, transaction, options) {
+    KeyValueStore.prototype.transact = function (call, transaction, options) {
       const stale = transaction.success.every((each) => each.type === 'range' && each.revision === undefined)
-      return transact.call(this, identity, transaction, { ...options, stale })
+      return transact.call(this, call, transaction, { ...options, stale })
     }
   },
   /** A watch wakes a moment after a change, which is allowed. But its notices of progress do not wait for that. */

@@ -130,6 +130,14 @@ export class History<State> {
   }
 
   /**
+   * Estimated bytes of all entries and states that this history has had. Its growth is the memory that somebody adds by
+   * keeping an old state. Starting over counts as writing the whole state.
+   */
+  get writtenBytes(): number {
+    return this.#log.writtenBytes
+  }
+
+  /**
    * Returns the state after the entry `index`; `undefined` if the history does not contain it.
    *
    * ```ts
@@ -256,6 +264,7 @@ export class HistoryLog {
   /** Index of the last applied entry, even if it did nothing. */
   last: Index = 0
   groupId: GroupId | null = null
+  writtenBytes = 0
   #calls: Calls[] = []
   #bytes = 0
   #dropped = 0
@@ -293,6 +302,7 @@ export class HistoryLog {
     this.#bytes = 0
     this.#calls = []
     this.groupId = replicated.groupId
+    this.writtenBytes += replicated.memory.bytes
     this.#add(replicated, [], 0)
   }
 
@@ -404,6 +414,7 @@ export class HistoryLog {
     this.#calls = []
     this.last = index
     this.#bytes += bytes
+    this.writtenBytes += bytes
     this.#drop()
     this.#wakeAll()
   }

@@ -25,19 +25,18 @@ const includedRoles: Readonly<Record<Role, readonly Role[]>> = {
   fencer: ['fencer'],
 }
 
-/** @throws {RequestError} the client's role does not include `role` */
-export function checkRole(identity: Identity, role: Role): void {
-  if (includedRoles[identity.role].includes(role)) return
-  throw new RequestError(
-    403,
-    'forbidden',
-    `This request needs the role ${role}, but the token has the role ${identity.role}`,
-  )
-}
-
-/** The check that all protocols share. The names in a request are checked once it is parsed. @throws {RequestError} `forbidden` */
+/**
+ * The one check of roles, for all protocols. The names in a request are checked once it is parsed.
+ *
+ * @throws {RequestError} `forbidden`
+ */
 export function checkRule(identity: Identity, { role, prefixes = 'unrestricted' }: Rule): void {
   if (role === null) return
-  checkRole(identity, role)
+  if (!includedRoles[identity.role].includes(role))
+    throw new RequestError(
+      403,
+      'forbidden',
+      `This request needs the role ${role}, but the token has the role ${identity.role}`,
+    )
   if (prefixes === 'unrestricted') checkUnrestricted(identity, 'This request')
 }

@@ -6,10 +6,10 @@ import { encodeBackup } from '@quorate/storage'
 import { z } from 'zod'
 import { checkProven } from '../access/admission.ts'
 import { allow } from '../adapters/http/access.ts'
+import type { RouteHost } from '../adapters/http/hand-written.ts'
 import { failures, type Routes } from '../adapters/http/schemas.ts'
 import { RequestError } from '../errors.ts'
 import { Quota } from '../overload/limits.ts'
-import type { ServiceNode } from '../service/service-node.ts'
 
 /** Backups that one operator may read from a node at the same time. Each keeps a past state in memory until it ends. */
 export const backupsMax = 4
@@ -21,7 +21,7 @@ const tooMany = (name: string, most: number): RequestError =>
     `${name} already reads ${most} backups from this node. Wait until one has finished, or ask another node`,
   )
 
-export function backupRoute(app: Routes, node: ServiceNode): void {
+export function backupRoute(app: Routes, { node, keepState }: RouteHost): void {
   const quota = new Quota(() => backupsMax, tooMany)
   app.get(
     '/backup',
@@ -43,6 +43,7 @@ export function backupRoute(app: Routes, node: ServiceNode): void {
         giveBack()
         throw error
       })
+      keepState(reply)
       const blocks = Readable.from(encodeBackup(stored), { objectMode: false }).once('close', giveBack)
       finished(reply.raw, () => blocks.destroy())
       // Once the response has started, the client sees only that its connection closes.

@@ -42,9 +42,10 @@ export function mountAdmin(context: AdminContext, prefixKinds: readonly string[]
     },
     watches: { ...statusWatches, ...log.watches },
     setup: () => context,
-    routes(app, { node }) {
+    routes(app, host) {
+      const { node } = host
       monitoringRoutes(app, node, context.collectMetrics)
-      backupRoute(app, node)
+      backupRoute(app, host)
       caRoute(app, node)
     },
   })

@@ -36,6 +36,22 @@ const fieldLengthMax = 2_000
 /** Approximate size of the fields that every line has, such as its time. */
 const lineBytes = 200
 
+/** The lines of one call. */
+export interface AuditTrail {
+  /**
+   * Logs an action that has passed all checks, before it runs. So it leaves a trace even if the process dies.
+   *
+   * @param rule that of this very call, which may depend on its input or on the running version
+   * @param facts further fields of the line, whose values have passed `pick`
+   * @throws {RequestError} `too-many-actions`. The action must not run
+   */
+  start(rule: AuditRule | null, readInput: () => unknown, facts?: object): void
+  /** Logs the HTTP status of the action. Without `start`, it logs a rejection. Further calls do nothing. */
+  end(status: number): void
+}
+
+const noTrail: AuditTrail = { start() {}, end() {} }
+
 export class Audit {
   readonly #log: Log | null
   readonly #rejections = new MinuteSums()
@@ -46,13 +62,33 @@ export class Audit {
   }
 
   /**
-   * Logs an action before it runs, so that it leaves a trace even if the process dies. Returns the function that logs
-   * its HTTP status.
+   * Returns the audit of one call. All protocols write their lines through it.
    *
-   * @param facts further fields of the line, whose values have passed `pick`
-   * @throws {RequestError} `too-many-actions`. The action must not run
+   * @param describe called only for a line
+   * @param rule `null` if no such call is audited
    */
-  start(request: AuditedRequest, facts: object): (status: number) => void {
+  follow(describe: () => AuditedRequest, rule: AuditRule | null): AuditTrail {
+    if (rule === null) return noTrail
+    let finish: ((status: number) => void) | null = (status) => {
+      const request = describe()
+      if (isAudited(rule, request.identity)) this.#reject(request, status)
+    }
+    return {
+      start: (own, readInput, facts) => {
+        const request = describe()
+        finish = isAudited(own, request.identity)
+          ? this.#start(request, { ...facts, body: pick(readInput(), own.fields) })
+          : null
+      },
+      end(status) {
+        finish?.(status)
+        finish = null
+      },
+    }
+  }
+
+  /** Returns the function that logs the status of the action. */
+  #start(request: AuditedRequest, facts: object): (status: number) => void {
     const { name, role, prefixes } = request.identity
     const isLimited = role !== 'operator' || prefixes !== null
     if (isLimited && this.#actionBytes.add(name, 0) >= actionBytesMax) {
@@ -64,7 +100,7 @@ export class Audit {
   }
 
   /** Logs a request that was rejected before its action. */
-  reject(request: AuditedRequest, status: number): void {
+  #reject(request: AuditedRequest, status: number): void {
     // A service can have any number of users, so they share one limit.
     const name = isUser(request.identity) ? 'user:*' : request.identity.name
     const count = this.#rejections.add(name, 1)
@@ -107,7 +143,7 @@ export function findAuditRule(
   return { fields: fields ?? [], isPrivileged: role === 'operator' || role === 'fencer' }
 }
 
-export const isAudited = (rule: AuditRule | null, { role }: Identity): rule is AuditRule =>
+const isAudited = (rule: AuditRule | null, { role }: Identity): rule is AuditRule =>
   rule !== null && (rule.isPrivileged || role === 'operator')
 
 /** Returns the fields of an object that the audit shows, with long values shortened; `undefined` if there are none. */

@@ -205,23 +205,16 @@ export class CommandCall extends ReadCall implements Call {
       fingerprint: checked === null ? undefined : [checked.name, name, checked.input.given],
       retryOn,
     }
-    const turn = this.#window.enter(this.#sender)
     // The code of the operation may fail without awaiting this command.
     this.progress = 'in-doubt'
-    if (turn !== null)
-      await turn.catch((error) => {
-        this.progress = 'untouched'
-        throw error
-      })
     try {
-      const onApplied = (costMs: number): void => this.#window.measure(this.#sender, costMs)
-      const commands = this.node.submitWith({ idempotency, caller: this.caller, isParsed: true, onApplied })
-      const result = await Reflect.get(commands, name)(input)
-      this.#window.leave(this.#sender)
+      const result = await this.#window.run(this.#sender, (onApplied) => {
+        const commands = this.node.submitWith({ idempotency, caller: this.caller, isParsed: true, onApplied })
+        return Reflect.get(commands, name)(input)
+      })
       this.progress = 'applied'
       return result
     } catch (error) {
-      this.#window.leave(this.#sender, error)
       // The group does not remember the rejection that a blocking command waits out.
       const isRemembered = !(error instanceof Rejection && error.code === retryOn)
       const progress = progressAfter(error)

@@ -11,19 +11,18 @@ import { checkRule } from '../access/rules.ts'
 import type { UserSource } from '../access/users.ts'
 import { isUser } from '../access/users.ts'
 import type { RequestError } from '../errors.ts'
-import { CommandWindow } from '../overload/command-window.ts'
+import type { Backlog } from '../overload/backlog.ts'
+import type { CommandWindow } from '../overload/command-window.ts'
 import type { FairScheduler, Requester } from '../overload/fair-scheduler.ts'
 import type { JsonSize } from '../overload/json-values.ts'
-import type { HttpLimits } from '../overload/limits.ts'
 import type { Call, QueryCall } from '../service/call.ts'
 import type { AnyOperation } from '../service/operation.ts'
 import type { Audit, AuditedRequest } from './audit.ts'
-import { isAudited, pick } from './audit.ts'
 import { CommandCall, ReadCall, versionSwitched } from './call.ts'
+import { estimateInputBytes, reserveCall } from './call-memory.ts'
 import type { EventStreams } from './event-streams.ts'
 import type { Failures } from './failures.ts'
 import { blameQuery } from './failures.ts'
-import { InputBudget } from './input-budget.ts'
 import type { Input } from './inputs.ts'
 import { readInput } from './inputs.ts'
 import type { Polls } from './polls.ts'
@@ -36,6 +35,8 @@ import { openWatch } from './watches.ts'
 export interface Peer extends Pick<QueryCall, 'identity' | 'address' | 'credential' | 'isClosed'> {
   /** The client in whose turns the call runs: see `FairScheduler`. */
   readonly client: Requester
+  /** Estimated memory of the call, apart from its input and its response. */
+  readonly bytes: number
   /** Calls the listener once `isClosed`. Returns a function that removes it. */
   onClose(listener: () => void): () => void
 }
@@ -60,11 +61,12 @@ export type CallResult = string | Buffer | Readable
 export interface DispatcherOptions {
   readonly replica: Replica
   readonly audit: Audit
+  readonly backlog: Backlog
   readonly failures: Failures
-  readonly limits: () => HttpLimits
   readonly polls: Polls
   readonly scheduler: FairScheduler
   readonly streams: EventStreams
+  readonly window: CommandWindow
 }
 
 /** A call that has passed all checks. */
@@ -81,14 +83,11 @@ export class Dispatcher {
   /** By path. */
   readonly targets: ReadonlyMap<string, Target>
   readonly #options: DispatcherOptions
-  readonly #inputs = new InputBudget()
-  readonly #window: CommandWindow
 
   constructor(services: readonly OpenService[], options: DispatcherOptions) {
     this.services = services
     this.targets = new Map(services.flatMap(listTargets).map((target) => [target.path, target]))
     this.#options = options
-    this.#window = new CommandWindow(() => options.limits().deadlineMs)
   }
 
   /** Returns the sources of the users who may call a target, or else those of all services. */
@@ -117,24 +116,24 @@ export class Dispatcher {
       method: 'POST',
       url: target.path,
     })
+    const trail = audit.follow(describe, target.audit)
     try {
       checkRule(peer.identity, target.rule)
       const request = decode()
       const call = this.#check(target, request)
-      const rule = auditRuleOf(call.operation)
-      if (!isAudited(rule, peer.identity)) return () => this.#run(call)
-      const finish = audit.start(describe(), { body: pick(plainJson.encode(call.input.given), rule.fields) })
+      if (target.audit === null) return () => this.#run(call)
+      trail.start(auditRuleOf(call.operation), () => plainJson.encode(call.input.given))
       return () => {
         const result = this.#run(call)
         result.then(
-          () => finish(200),
-          ({ status }: RequestError) => finish(status),
+          () => trail.end(200),
+          ({ status }: RequestError) => trail.end(status),
         )
         return result
       }
     } catch (error) {
       const failure = failures.describe(error)
-      if (isAudited(target.audit, peer.identity)) audit.reject(describe(), failure.status)
+      trail.end(failure.status)
       throw failure
     }
   }
@@ -149,14 +148,16 @@ export class Dispatcher {
     request: CallRequest,
     code: (call: Call) => Result,
   ): Promise<Awaited<Result>> {
-    const call = new CommandCall(instance, request, null, this.#options.scheduler, this.#window)
+    const { backlog, failures, scheduler, window } = this.#options
+    const call = new CommandCall(instance, request, null, scheduler, window)
+    let release: (() => void) | null = null
     try {
+      release = reserveCall(backlog, request.peer, estimateInputBytes(request.bodySize), false)
       return await code(call)
     } catch (error) {
-      throw this.#options.failures.describe(error, {
-        statuses: instance.version.statuses,
-        progress: call.fail(),
-      })
+      throw failures.describe(error, { statuses: instance.version.statuses, progress: call.fail() })
+    } finally {
+      release?.()
     }
   }
 
@@ -174,13 +175,14 @@ export class Dispatcher {
   }
 
   async #run(checked: CheckedCall): Promise<CallResult> {
-    const { failures, polls, scheduler } = this.#options
+    const { backlog, failures, polls, scheduler, window } = this.#options
     const { instance, operation, name, request, input } = checked
     const isCommand = operation.kind === 'commands'
-    const command = isCommand ? new CommandCall(instance, request, checked, scheduler, this.#window) : null
-    let releaseInput: (() => void) | null = null
+    const command = isCommand ? new CommandCall(instance, request, checked, scheduler, window) : null
+    const waits = request.holdMs > 0 || operation.kind === 'watches'
+    let release: (() => void) | null = null
     try {
-      releaseInput = this.#inputs.take(checked)
+      release = reserveCall(backlog, request.peer, estimateInputBytes(request.bodySize), waits)
       if (operation.kind === 'watches') return await openWatch({ ...checked, operation }, this.#options)
       const call = command ?? new ReadCall(instance, request, name, scheduler)
       const run = (hold: AbortSignal | null): unknown => {
@@ -197,7 +199,7 @@ export class Dispatcher {
       const facts = { statuses: instance.version.statuses, codec: request.codec, progress: command?.fail() }
       throw failures.describe(isCommand ? error : blameQuery(name, error), facts)
     } finally {
-      releaseInput?.()
+      release?.()
     }
   }
 }

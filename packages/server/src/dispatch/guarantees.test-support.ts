@@ -224,7 +224,12 @@ export const deployments: Readonly<Record<string, readonly [first: Service, next
 export async function deploy(first: Service, next?: Service) {
   const audit: { readonly url: string; readonly status?: number; readonly body?: object }[] = []
   const log = pino({}, { write: (line) => void audit.push(...[JSON.parse(line).audit ?? []].flat()) })
-  const group = await DevGroup.open(first, { log, limits: patientLimits, insecure: false })
+  const group = await DevGroup.open(first, {
+    log,
+    limits: patientLimits,
+    insecure: false,
+    backlogBytesMax: 2 ** 27,
+  })
   for (const role of ['reader', 'client', 'operator'] as const)
     await group.createToken(role, { role, token: role })
   await group.createToken('tenant', { role: 'client', token: 'tenant', prefixes: { accounts: ['own/'] } })

@@ -38,6 +38,8 @@ import { Dispatcher } from '../dispatch/dispatcher.ts'
 import { EventStreams } from '../dispatch/event-streams.ts'
 import { Failures } from '../dispatch/failures.ts'
 import { Polls } from '../dispatch/polls.ts'
+import { Backlog } from '../overload/backlog.ts'
+import { CommandWindow } from '../overload/command-window.ts'
 import { FairScheduler } from '../overload/fair-scheduler.ts'
 import { type HttpLimits, httpLimits } from '../overload/limits.ts'
 import type { Log } from '../overload/log-limits.ts'
@@ -86,6 +88,11 @@ export interface NodeOptions extends AccessOptions {
   readonly prefix?: string
   /** First values of the settings `http.*`. Ignored if there is a `map`, which then sets them. */
   readonly limits?: Partial<HttpLimits>
+  /**
+   * Memory that the node keeps for its clients' calls, in bytes: waits, streams, inputs and unread responses. Default: an
+   * eighth of the heap. Lower it if a process has several nodes, or needs its heap for other work.
+   */
+  readonly backlogBytesMax?: number
   /**
    * Receives errors, the audit, and a line for each event of the timeline. `null` discards
    * them. Default: errors and warnings go to stdout as JSON.
@@ -220,8 +227,11 @@ async function open<M extends Machine>(
   await settings.addForReplica()
   status.problems.add(() => settings.findProblems(), { scope: 'node' })
   const polls = new Polls(limits, () => replica.status.primary)
-  const audit = new Audit(log)
-  const rpc = new RpcCalls(limits, audit)
+  const scheduler = new FairScheduler()
+  const backlog = new Backlog(options.backlogBytesMax)
+  const window = new CommandWindow(() => limits().deadlineMs)
+  const shared = { replica, audit: new Audit(log), backlog, scheduler, window }
+  const rpc = new RpcCalls(limits, shared)
   const majority = keep(
     new Majority(
       replica,
@@ -232,7 +242,6 @@ async function open<M extends Machine>(
       },
     ),
   )
-  const scheduler = new FairScheduler()
   const streams = new EventStreams(replica, limits, scheduler)
   await status.open(transport)
   const others = options.meetsOtherGroups ? keep(new OtherGroups(replica, group)) : null
@@ -276,7 +285,7 @@ async function open<M extends Machine>(
   const services = keep(new Services(replica, host))
   const collectMetrics = (): Registry => Registry.merge([metrics, service.metrics, ...services.metrics])
   const failures = new Failures(limitErrors(host.log), () => replica.status.primary, options.showsBugs)
-  const dispatching = { replica, audit, failures, limits, polls, scheduler, streams }
+  const dispatching = { ...shared, failures, polls, streams }
   const hasUsers = mounts.some(({ versions }) => versions.some(({ authenticate }) => authenticate))
   const admission = keep(new Admission(service, { insecure: options.insecure ?? false, hasUsers }))
   const { app, endpoint, serve } = await openApp(service, {

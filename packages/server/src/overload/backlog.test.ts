@@ -1,5 +1,6 @@
+import type { QuorateError } from '@quorate/core'
 import { test } from 'uvu'
-import { equal, is } from 'uvu/assert'
+import { equal, is, throws } from 'uvu/assert'
 import { Backlog, type Holder } from './backlog.ts'
 
 function open() {
@@ -39,12 +40,48 @@ test('an answer that many connections share counts once, until the last has sent
   equal([lost, backlog.bytes], [[], 0])
 })
 
-test('an answer may be longer than the limit, but only a few at a time', () => {
+test('a response may be longer than the limit, but only one at a time', () => {
   const { backlog, lost, holder } = open()
-  for (const name of ['a1', 'a2', 'a3', 'a4']) backlog.set(holder(name), 0, Buffer.alloc(5_000_000))
+  backlog.set(holder('a1'), 0, Buffer.alloc(5_000_000))
   equal(lost, [])
-  backlog.set(holder('a5'), 0, Buffer.alloc(5_000_000))
-  equal(lost, ['a1', 'a2'])
+  backlog.set(holder('a2'), 5_000_000)
+  equal(lost, ['a1'])
+})
+
+/** Reserves until the client is rejected. Returns the functions that give the bytes back. */
+function reserveAll(backlog: Backlog, name: (count: number) => string): (() => void)[] {
+  const giveBacks: (() => void)[] = []
+  throws(
+    () => {
+      while (giveBacks.length < 1_000) giveBacks.push(backlog.reserve(name(giveBacks.length), 1_000))
+    },
+    (error: QuorateError) => error.code === 'Overloaded',
+  )
+  return giveBacks
+}
+
+test('a client can reserve half of what is free, and so can all users together', () => {
+  const { backlog } = open()
+  const reserved = [
+    (count: number) => `identity user:${count}`,
+    () => 'identity ann',
+    () => 'identity bob',
+  ].map((name) => reserveAll(backlog, name))
+  equal(
+    reserved.map(({ length }) => length),
+    [300, 150, 75],
+  )
+  for (const giveBack of reserved.flat()) giveBack()
+  is(backlog.bytes, 0)
+})
+
+test('reservations, responses and old states share one limit', () => {
+  const { backlog, lost, holder } = open()
+  backlog.pin(holder('a backup'), 400_000)
+  backlog.set(holder('b1'), 200_000)
+  is(backlog.countActive('a', 0, 0), 0)
+  reserveAll(backlog, () => 'c')
+  equal([lost, backlog.bytes], [['a backup'], 500_000])
 })
 
 test('a short request does not count, so it never costs its connection', () => {

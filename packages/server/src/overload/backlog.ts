@@ -1,12 +1,20 @@
-// Limits the bytes that a node keeps for its connections: requests that it has not read completely, and responses that
-// clients have not read. If there are too many, the client with the most bytes loses connections. All users of a
-// service count as one. A client that is reading gets backpressure before that: see backpressure.ts.
+// The one limit for the memory that a node keeps for its clients' calls, whatever their protocol is.
+//
+// - A node knows beforehand what a wait or a large input takes. It reserves these bytes, or rejects the call.
+// - It cannot reject an incomplete request, an unread response, or the old state that a backup reads. If there are too
+//   many such bytes, the client with the most loses connections. A client that is reading gets backpressure before that:
+//   see backpressure.ts.
 
+import { getHeapStatistics } from 'node:v8'
 import { TransientMap } from '@quorate/client/base'
+import { QuorateError } from '@quorate/core'
 import { isUserClient } from './fair-scheduler.ts'
 
-/** Bytes that a node keeps for all connections together. */
-export const backlogBytesMax = 32 * 1024 * 1024
+/** An eighth of the heap. docs/core/memory.md says what the rest is for. */
+const defaultBytesMax = Math.floor(getHeapStatistics().heap_size_limit / 8)
+
+/** The part of the limit that calls can reserve. */
+const reservableShare = 3 / 4
 
 /** Fewer bytes than this take less memory than the connection itself, so they do not count. */
 const shortBytes = 4 * 1024
@@ -23,7 +31,7 @@ export interface Holder {
 interface Held {
   readonly bytes: number
   readonly response: Buffer | null
-  /** Time of the holder's last progress, from `performance.now`. */
+  /** Time of the holder's last progress, from `performance.now`. Minus infinity for an old state. */
   readonly atMs: number
 }
 
@@ -47,19 +55,50 @@ function mergeLargestFirst(queues: readonly (readonly Share[])[]): Share[] {
 }
 
 export class Backlog {
-  readonly #bytesMax: number
+  readonly bytesMax: number
   /** The holder that has made no progress for the longest time comes first. */
   readonly #held = new TransientMap<Holder, Held>()
-  /** Number of holders of each response. Thousands of long polls may share one response, which counts only once. */
-  readonly #sharers = new Map<Buffer, number>()
-  #bytes = 0
+  /** The holders of each response. Thousands of long polls may share one response, which counts only once. */
+  readonly #shared = new Map<Buffer, { holders: number; readonly bytes: number }>()
+  readonly #reservedByClient = new Map<string, number>()
+  readonly #reserved = { all: 0, users: 0 }
+  #heldBytes = 0
 
-  constructor(bytesMax = backlogBytesMax) {
-    this.#bytesMax = bytesMax
+  constructor(bytesMax = defaultBytesMax) {
+    this.bytesMax = bytesMax
   }
 
   get bytes(): number {
-    return this.#bytes
+    return this.#heldBytes + this.#reserved.all
+  }
+
+  /** The bytes of all holders. */
+  get heldBytes(): number {
+    return this.#heldBytes
+  }
+
+  /** The limit of `heldBytes`: what the reservations leave. */
+  get heldBytesMax(): number {
+    return this.bytesMax - Math.min(this.#reserved.all, reservableShare * this.bytesMax)
+  }
+
+  /**
+   * Counts bytes until the returned function is called. A client may reserve as much as is still free, so it always
+   * leaves room for others. This also holds for all users together.
+   *
+   * @throws {QuorateError} `Overloaded`
+   */
+  reserve(client: string, bytes: number): () => void {
+    const { all, users } = this.#reserved
+    const used = (this.#reservedByClient.get(client) ?? 0) + (isUserClient(client) ? users : 0)
+    if (used >= reservableShare * this.bytesMax - all)
+      throw new QuorateError(
+        'Overloaded',
+        'This node has no memory left for further streams, waits and large inputs of this client. Try again, or ask another node',
+      )
+    this.#addReserved(client, bytes)
+    this.#makeRoom()
+    return () => this.#addReserved(client, -bytes)
   }
 
   /**
@@ -70,10 +109,13 @@ export class Backlog {
   set(holder: Holder, bytes: number, response: Buffer | null = null): void {
     this.delete(holder)
     if (bytes < shortBytes && response === null) return
-    const held = { bytes: this.#capped(bytes), response, atMs: performance.now() }
-    this.#held.set(holder, held)
-    this.#count(held, 1)
-    if (this.#bytes > this.#bytesMax) this.#makeRoom()
+    this.#add(holder, { bytes: this.#capped(bytes), response, atMs: performance.now() })
+  }
+
+  /** Like `set`, for an old state. Its growth is no progress, so it delays no responses. */
+  pin(holder: Holder, bytes: number): void {
+    this.delete(holder)
+    this.#add(holder, { bytes: this.#capped(bytes), response: null, atMs: Number.NEGATIVE_INFINITY })
   }
 
   delete(holder: Holder): void {
@@ -93,27 +135,44 @@ export class Backlog {
     return sum
   }
 
-  /** Lets nothing count as more than a quarter of the limit, so that a response of any length can be sent. */
+  #addReserved(client: string, bytes: number): void {
+    const own = (this.#reservedByClient.get(client) ?? 0) + bytes
+    if (own === 0) this.#reservedByClient.delete(client)
+    else this.#reservedByClient.set(client, own)
+    this.#reserved.all += bytes
+    if (isUserClient(client)) this.#reserved.users += bytes
+  }
+
+  /** Lets a response of any length be sent, but only one at a time: two of them exceed the limit. */
   #capped(bytes: number): number {
-    return Math.min(bytes, this.#bytesMax / 4)
+    return Math.min(bytes, Math.floor((this.heldBytesMax * 5) / 8))
+  }
+
+  #add(holder: Holder, held: Held): void {
+    this.#held.set(holder, held)
+    this.#count(held, 1)
+    this.#makeRoom()
   }
 
   #count({ bytes, response }: Held, sign: 1 | -1): void {
-    this.#bytes += sign * bytes
+    this.#heldBytes += sign * bytes
     if (response === null) return
-    const others = (this.#sharers.get(response) ?? 0) - (sign === 1 ? 0 : 1)
-    if (others === 0) this.#bytes += sign * this.#capped(response.length)
-    if (others === 0 && sign === -1) this.#sharers.delete(response)
-    else this.#sharers.set(response, sign === 1 ? others + 1 : others)
+    const shared = this.#shared.get(response) ?? { holders: 0, bytes: this.#capped(response.length) }
+    const others = sign === 1 ? shared.holders : shared.holders - 1
+    if (others === 0) this.#heldBytes += sign * shared.bytes
+    shared.holders += sign
+    if (shared.holders === 0) this.#shared.delete(response)
+    else this.#shared.set(response, shared)
   }
 
-  /** Frees an eighth of the limit immediately, because each call looks at all holders. */
+  /** Beyond the limit, frees an eighth of it immediately, because this looks at all holders. All users count as one. */
   #makeRoom(): void {
+    if (this.#heldBytes <= this.heldBytesMax) return
     const users = new Map<string, Share[]>()
     const others = new Map<string, Share[]>()
     for (const [holder, { bytes, response }] of this.#held) {
-      const sharedBytes =
-        response === null ? 0 : this.#capped(response.length) / (this.#sharers.get(response) as number)
+      const shared = response === null ? undefined : this.#shared.get(response)
+      const sharedBytes = shared === undefined ? 0 : shared.bytes / shared.holders
       const clients = isUserClient(holder.client) ? users : others
       const queue = clients.get(holder.client) ?? []
       queue.push({ holder, bytes: bytes + sharedBytes })
@@ -124,7 +183,7 @@ export class Backlog {
       queue.sort((a, b) => Number(a.bytes < smallBytes) - Number(b.bytes < smallBytes))
     const allUsers = mergeLargestFirst([...users.values()])
     for (const { holder } of mergeLargestFirst([allUsers, ...others.values()])) {
-      if (this.#bytes <= (this.#bytesMax * 7) / 8) return
+      if (this.#heldBytes <= (this.heldBytesMax * 7) / 8) return
       this.delete(holder)
       holder.disconnect()
     }

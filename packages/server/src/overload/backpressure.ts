@@ -4,12 +4,12 @@
 // again when there is room. So a call that waits keeps only its request.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type Backlog, backlogBytesMax, type Holder } from './backlog.ts'
+import type { Backlog, Holder } from './backlog.ts'
 
 const defaultLongBytes = 64 * 1024
 
 /** Bytes of long responses that one client may have in flight. A single response may be longer. */
-const windowBytes = backlogBytesMax / 4
+const windowBytes = 8 * 1024 * 1024
 
 /** Time between two checks for room. */
 const pollMs = 10
@@ -110,9 +110,9 @@ export class Backpressure {
 
   /** A client without a response in flight always has room. Otherwise, others could starve it by reading slowly. */
   #hasRoom({ client, stalledMs, longBytes = defaultLongBytes }: Responder, bytes: number): boolean {
-    const all = this.#backlog.bytes + bytes
-    if (all <= windowBytes) return true
+    const all = this.#backlog.heldBytes + bytes
+    if (all <= Math.min(windowBytes, this.#backlog.heldBytesMax)) return true
     const own = this.#backlog.countActive(client, longBytes, performance.now() - stalledMs)
-    return own === 0 || (own + bytes <= windowBytes && all <= backlogBytesMax - windowBytes)
+    return own === 0 || (own + bytes <= windowBytes && all <= this.#backlog.heldBytesMax - windowBytes)
   }
 }

@@ -95,6 +95,25 @@ export class CommandWindow {
   }
 
   /**
+   * Submits a command when it has a place. All protocols submit the commands of their clients through this.
+   *
+   * @param submit receives the option `onApplied` for its command
+   * @throws the errors of `enter`, in which case `submit` was not called
+   */
+  async run<Result>(sender: Sender, submit: (onApplied: (costMs: number) => void) => Promise<Result>): Promise<Result> {
+    const turn = this.enter(sender)
+    if (turn !== null) await turn
+    try {
+      const result = await submit((costMs) => this.measure(sender, costMs))
+      this.leave(sender)
+      return result
+    } catch (error) {
+      this.leave(sender, error)
+      throw error
+    }
+  }
+
+  /**
    * Takes a place for a command. Call `leave` when it has its outcome.
    *
    * @returns `null` if there is room now. Otherwise a promise. It rejects with a `QuorateError` after the deadline, if the

@@ -85,11 +85,10 @@ const readTag: Change = async (node) => {
 }
 
 const proclaimOften: Change = async (node) => {
-  const send = async (): Promise<void> => {
-    for (let count = 0; count < 20; count++)
-      await node.post('/commands/locks/proclaim', { ...holder, value: `${count}` })
-  }
-  await Promise.all(Array.from({ length: 100 }, send))
+  using socket = await node.openWebSocket()
+  const send = (_: unknown, value: number) =>
+    socket.call('/commands/locks/proclaim', { token: 'bob', body: JSON.stringify({ ...holder, value: `${value}` }) })
+  for (const [status, body] of await Promise.all(Array.from({ length: 2_000 }, send))) is(status, 200, body)
 }
 
 const changeJobs: Change = async (node, round) => {
@@ -108,7 +107,13 @@ const users = Array.from({ length: 10 }, (_, place) => `user${place}`)
 const operators = ['ann', 'cat', 'dan']
 const contest = { input: { name: btoa('app') }, change: proclaimLargeValue, rounds: 100 }
 const losses = { session: waiter.session }
-const manyPolls = { input: { lock: 'busy' }, count: 9_900, rounds: 0, change: readTag, finish: proclaimOften }
+const manyPolls = {
+  input: { ...holder, until: 'lost' },
+  count: 9_900,
+  rounds: 0,
+  change: proclaim,
+  finish: proclaimOften,
+}
 
 const cases: readonly Case[] = [
   { kind: 'POST /watches/notes/table', change: rewriteNotes },
@@ -137,9 +142,9 @@ const cases: readonly Case[] = [
     input: { lock: 'busy' },
     change: (node, round) => rewriteNotes(node, round).then(() => readTag(node, round)),
   },
-  { kind: 'POST /queries/locks/get', remark: '2,000 changes', ...manyPolls },
+  { kind: 'POST /queries/locks/request', remark: '2,000 changes', ...manyPolls },
   {
-    kind: 'POST /queries/locks/get',
+    kind: 'POST /queries/locks/request',
     remark: '2,000 changes, and room for all polls',
     ...manyPolls,
     heapMib: 4_096,
@@ -185,8 +190,8 @@ const cases: readonly Case[] = [
 const others =
   /^(Lease\/Lease(Grant|Revoke|TimeToLive|Leases)|KV\/(Put|DeleteRange|Compact)|Cluster\/|Auth\/|Lock\/Unlock|Election\/(Proclaim|Leader|Resign)|Maintenance\/(Alarm|Status|Defragment|Hash)|\w+ \/(keys|websocket|healthz|readyz|tls\/ca|openapi.json|(\w+\/)?metrics))/
 
-/** Outcomes of calls that were admitted, and of those that have met a limit. */
-const admitted = ['200', 'grpc 0']
+/** Outcomes of calls that were admitted, and of those that have met a limit. A blocking command ends with 409. */
+const admitted = ['200', '409', 'grpc 0']
 const limited = ['429', '503', 'grpc 8']
 
 async function prepareLocks(node: StalledNode): Promise<void> {

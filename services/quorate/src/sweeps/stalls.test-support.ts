@@ -92,9 +92,12 @@ export class StalledNode implements AsyncDisposable {
   }
 
   /** Without pongs, the node sends only short messages and the first parts. */
+  openWebSocket(): Promise<RawSocket> {
+    return RawSocket.open('http://localhost', { createConnection: () => connect(this.#path), autoPong: false })
+  }
+
   async stallWebSocket({ path, body, token, holdMs }: Stalled, count: number): Promise<void> {
-    const createConnection = () => connect(this.#path)
-    const socket = await RawSocket.open('http://localhost', { createConnection, autoPong: false })
+    const socket = await this.openWebSocket()
     socket.webSocket.on('error', () => {})
     this.#disconnects.push(() => socket.webSocket.terminate())
     for (let left = count; left > 0; left--)

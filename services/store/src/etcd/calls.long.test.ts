@@ -19,7 +19,7 @@ const key = bytes('a')
 const all = { key: bytes('\0'), range_end: bytes('\0') }
 
 test.before.each(async (context) => {
-  Object.assign(context, await openNodes())
+  Object.assign(context, await openNodes({ backlogBytesMax: 32 * 2 ** 20 }))
   context.client = new GrpcClient(context.group.url(1))
 })
 test.after.each(async ({ group, client }) => {
@@ -59,6 +59,57 @@ test('a watcher that a compaction has overtaken is cancelled, and misses nothing
   for (let revision = 2; !response.canceled; response = await watch.next())
     is(response.events[0].kv.mod_revision, revision++)
   is(response.compact_revision, 11)
+})
+
+/** Deletes 3,000 keys in one revision, and then puts one. The watch of `fragmented` has read the first of their fragments. */
+async function startFragments({ group, client }: Context & { client: GrpcClient }, fragmented: GrpcClient) {
+  const keys = Array.from({ length: 3_000 }, (_, place) => `key${1_000 + place}`)
+  const success = keys.map((key) => ({ type: 'put', key, value: Buffer.alloc(1_000), lease: null }) as const)
+  const caller = { name: 'root', hasShare: false }
+  const { submit } = group.node(1).replica
+  await submit.configure({ requestBytesMax: 100_000 })
+  await submit.transact({ comparisons: [], success, failure: [], caller })
+  const watch = fragmented.open('Watch/Watch')
+  for (const watch_id of [1, 2])
+    await watch.send({ create_request: { ...all, watch_id, fragment: true, prev_kv: true } }).next()
+  await client.ask('KV/DeleteRange', all)
+  await client.ask('KV/Put', { key })
+  return { watch, keys }
+}
+
+test('the fragments of a revision follow each other, without a gap', async (context) => {
+  using slow = new GrpcClient(context.group.url(1))
+  const { watch, keys } = await startFragments(context, slow)
+  watch.send({ progress_request: {} })
+  const seen: Record<number, string[]> = { 1: [], 2: [] }
+  let unfinished: number | null = null
+  for (let response = await watch.next(); response.watch_id !== -1; response = await watch.next()) {
+    is(response.watch_id, unfinished ?? response.watch_id)
+    unfinished = response.fragment ? response.watch_id : null
+    for (const { kv, prev_kv } of response.events)
+      seen[response.watch_id]?.push(`${kv.key} ${prev_kv?.value.length}`)
+  }
+  const expected = [...keys.map((key) => `${key} 1000`), 'a undefined']
+  equal([unfinished, seen], [null, { 1: expected, 2: expected }])
+})
+
+test('a compaction between two fragments cancels the watch', async (context) => {
+  const { group, client } = context
+  using slow = new GrpcClient(group.url(1))
+  const { watch } = await startFragments(context, slow)
+  await client.ask('KV/Compact', { revision: 4 })
+  await waitUntil(() => group.node(1).replica.state.intact === 4)
+  let response = await watch.next()
+  while (response.fragment) response = await watch.next()
+  equal([response.canceled, response.compact_revision], [true, 4])
+})
+
+test("a response is limited by the node's memory, and a page ends early", async ({ client }) => {
+  for (const name of 'abcdefghij')
+    await client.ask('KV/Put', { key: bytes(name), value: Buffer.alloc(1_000_000) })
+  match((await client.ask('KV/Range', all)).error, 'more than 8388608 bytes')
+  const { kvs, more } = await client.ask('KV/Range', { ...all, limit: 100 })
+  equal([kvs.length, more], [8, true])
 })
 
 test('a lock waits for the older contender, and a client that leaves gives up its place', async ({
@@ -287,7 +338,7 @@ test('a large command waits for the one before it, but not beyond its deadline',
   const run = (ranges: readonly { from: string }[]) => {
     const success = ranges.map((range) => ({ type: 'delete', range }) as const)
     return store
-      .transact(identity, { comparisons: [], success, failure: [] }, { submit })
+      .transact({ identity, submit }, { comparisons: [], success, failure: [] })
       .catch(({ code }) => code)
   }
   const many = Array.from({ length: 1_000 }, (_, place) => oneKey(`${place}`))

@@ -3,7 +3,7 @@
 import { Readable } from 'node:stream'
 import { RequestError } from '@quorate/server'
 import { allow, type Routes } from '@quorate/server/http'
-import { describeRequest, type RpcCall, RpcError } from '@quorate/server/internal'
+import { allowRpc, beginHttpCall, measureJson, RpcError } from '@quorate/server/internal'
 import type { FastifyError, FastifyReply, FastifyRequest } from 'fastify'
 import { z } from 'zod'
 import { requestBytesLimit } from '../machine/config.ts'
@@ -52,8 +52,7 @@ export function gatewayRoutes(
     for (const path of findPaths(method.service, method.name)) {
       // Base64 takes four characters for three bytes.
       const bodyLimit = Math.ceil((method.requestBytesMax ?? requestBytesLimit) * 1.5)
-      const rule = method.isPublic ? allow(null) : allow('reader', 'scoped')
-      app.post(path, { schema, bodyLimit, ...rule }, (request, reply) =>
+      app.post(path, { schema, bodyLimit, ...allowRpc(method) }, (request, reply) =>
         respond(host, method, request, reply),
       )
     }
@@ -85,34 +84,54 @@ async function respond(
   // Each operation of a transaction is two objects.
   const objectsMax = 'stream' in method ? streamObjectsMax : 1 + 2 * countOperationsMax(config)
   const requests = parseObjects(body, objectsMax).map((json) => fromJson(method.input, json) as never)
-  const call = rpc.begin(describeRequest(request))
-  reply.raw.once('close', call.end)
-  if (reply.raw.destroyed) call.end()
-  if ('respond' in method) {
-    const response = await method.respond(requests[0] as never, call)
-    // The conversion waits for the client's turn to encode. Otherwise, all reads that the group has confirmed together
-    // would be in memory at the same time.
-    const convert = (response: object) => ({ toJSON: () => toJson(method.output, response) })
-    if (typeof response !== 'function') return convert(response)
-    await reply.type('application/json').sendRepeatable(async () => convert(await response()))
-    return reply
+  const size = measureJson(body)
+  const call = beginHttpCall(rpc, method, reply)
+  if ('stream' in method) {
+    const lines = new Lines()
+    const send = (response: object) => lines.add({ result: toJson(method.output, response) })
+    // The status is sent before the first message. So an error is the last line.
+    call
+      .stream(method, Readable.from(requests) as AsyncIterable<never>, size, send)
+      .catch((error) => {
+        const { status, code, message } = describe(error, request)
+        void lines.add({ error: { grpc_code: code, http_code: status, code, message } })
+      })
+      .finally(() => lines.push(null))
+    return reply.type('application/json').send(lines)
   }
-  const lines = streamLines(method, requests, call, request)
-  return reply.type('application/json').send(Readable.from(lines, { objectMode: false, highWaterMark: 0 }))
+  const response = await call.respond(method, requests[0] as never, size)
+  // The conversion waits for the client's turn to encode. Otherwise, all reads that the group has confirmed together
+  // would be in memory at the same time.
+  const convert = (response: object) => ({ toJSON: () => toJson(method.output, response) })
+  if (typeof response !== 'function') return convert(response)
+  await reply.type('application/json').sendRepeatable(async () => convert(await response()))
+  return reply
 }
 
-/** The status is sent before the first message. So an error is the last line. */
-async function* streamLines(
-  method: Extract<EtcdMethod, { readonly stream: unknown }>,
-  requests: readonly never[],
-  call: RpcCall,
-  request: FastifyRequest,
-): AsyncIterable<string> {
-  try {
-    for await (const response of method.stream(Readable.from(requests) as AsyncIterable<never>, call))
-      yield `${JSON.stringify({ result: toJson(method.output, response as object) })}\n`
-  } catch (error) {
-    const { status, code, message } = describe(error, request)
-    yield `${JSON.stringify({ error: { grpc_code: code, http_code: status, code, message } })}\n`
+/** The lines of a stream. Unlike a generator, it keeps no line once that was read. */
+class Lines extends Readable {
+  #resume: (() => void) | null = null
+
+  constructor() {
+    super({ highWaterMark: 0 })
+  }
+
+  /** Resolves when the client can receive the next line, or has gone. */
+  add(json: object): Promise<void> {
+    if (this.destroyed) return Promise.resolve()
+    const resumed = new Promise<void>((resolve) => {
+      this.#resume = resolve
+    })
+    this.push(`${JSON.stringify(json)}\n`)
+    return resumed
+  }
+
+  override _read(): void {
+    this.#resume?.()
+  }
+
+  override _destroy(error: Error | null, done: (error: Error | null) => void): void {
+    this.#resume?.()
+    done(error)
   }
 }

@@ -15,7 +15,7 @@ const serving = 1
 /** As in etcd, this only shows that the process responds. */
 export const healthMethods: Methods = {
   Check: {
-    isPublic: true,
+    role: null,
     respond({ service }: { readonly service: string }) {
       if (service !== '') throw new RpcError('notFound', 'unknown service')
       return { status: serving }

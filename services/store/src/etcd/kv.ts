@@ -1,6 +1,7 @@
 // The service KV. Each request becomes a transaction of the store.
 
-import { type RpcCall, RpcError } from '@quorate/server/internal'
+import type { Role } from '@quorate/server'
+import { RpcError } from '@quorate/server/internal'
 import type { Config } from '../machine/config.ts'
 import type { RangeQuery } from '../machine/reads.ts'
 import { contains, type Key, type KeyRange } from '../machine/state.ts'
@@ -15,6 +16,7 @@ import { etcdError } from './errors.ts'
 import {
   type Bytes,
   type Etcd,
+  type EtcdCall,
   type Int64,
   type Methods,
   type RangeFields,
@@ -67,23 +69,27 @@ interface TxnRequest {
   readonly failure: readonly RequestOp[]
 }
 
+interface CompactionRequest {
+  readonly revision: Int64
+}
+
+const readCompaction = ({ revision }: CompactionRequest) => ({ revision: toNumber(revision) })
+
 export function kvMethods(etcd: Etcd): Methods {
-  const { store } = etcd
-  const transact = (
-    request: TxnRequest,
-    { identity }: RpcCall,
-    show: (result: TransactionResult) => object,
-  ) => {
+  const { store, responseBytesMax } = etcd
+  const transact = (request: TxnRequest, call: EtcdCall, show: (result: TransactionResult) => object) => {
     const transaction = readRequest(request, store.node.state.config)
     const operations = [...request.success, ...request.failure]
     const stale =
       operations.length > 0 && operations.every(({ request_range }) => request_range?.serializable)
-    const run = (): Promise<object> => store.transact(identity, transaction, { stale }).then(show)
+    const run = (): Promise<object> =>
+      store.transact(call, transaction, { stale, responseBytesMax }).then(show)
     // The node may repeat a read, if its client cannot take the response yet.
     return isReadOnly(request) ? run : run()
   }
-  const single = (field: keyof RequestOp) => ({
-    respond(request: unknown, call: RpcCall) {
+  const single = (field: keyof RequestOp, role: Role) => ({
+    role,
+    respond(request: unknown, call: EtcdCall) {
       const operation: RequestOp = { [field]: request }
       return transact({ compare: [], success: [operation], failure: [] }, call, ({ results }) =>
         showResult(etcd, operation, results[0] as OperationResult, false),
@@ -91,10 +97,12 @@ export function kvMethods(etcd: Etcd): Methods {
     },
   })
   return {
-    Range: single('request_range'),
-    Put: single('request_put'),
-    DeleteRange: single('request_delete_range'),
+    Range: single('request_range', 'reader'),
+    Put: single('request_put', 'client'),
+    DeleteRange: single('request_delete_range', 'client'),
     Txn: {
+      role: 'reader',
+      roleOf: (request: TxnRequest) => (isReadOnly(request) ? 'reader' : 'client'),
       respond: (request: TxnRequest, call) =>
         transact(request, call, (result) => ({
           ...showBranch(etcd, request, result),
@@ -102,12 +110,12 @@ export function kvMethods(etcd: Etcd): Methods {
         })),
     },
     Compact: {
+      role: 'operator',
+      audit: readCompaction,
       // The store frees the memory a second later, even if the request asks to wait for that.
-      async respond(request: { readonly revision: Int64 }, call) {
-        const revision = toNumber(request.revision)
-        const current = await call.asOperator({ revision }, () => store.node.submit.compact({ revision }))
-        return { header: etcd.header(current) }
-      },
+      respond: async (request: CompactionRequest, { submit }) => ({
+        header: etcd.header(await submit.compact(readCompaction(request))),
+      }),
     },
   }
 }

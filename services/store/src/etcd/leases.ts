@@ -44,27 +44,30 @@ export function leaseMethods({ store, header }: Etcd): Methods {
 
   return {
     LeaseGrant: {
-      async respond(request: LeaseRequest & { readonly TTL: Int64 }, { identity }) {
+      role: 'client',
+      async respond(request: LeaseRequest & { readonly TTL: Int64 }, call) {
         const ttlMs = Math.max(ttlMin, toNumber(request.TTL)) * 1_000
         if (ttlMs > ttlMsMax) throw etcdError('ttlTooLarge')
-        const { id, revision } = await store.grant(identity, { id: toLease(request.ID), ttlMs })
+        const { id, revision } = await store.grant(call, { id: toLease(request.ID), ttlMs })
         return { header: header(revision), ID: `${id}`, TTL: ttlMs / 1_000 }
       },
     },
     LeaseRevoke: {
-      respond: async ({ ID }: LeaseRequest, { identity }) => ({
-        header: header(await store.revoke(identity, toBigInt(ID))),
+      role: 'client',
+      respond: async ({ ID }: LeaseRequest, call) => ({
+        header: header(await store.revoke(call, toBigInt(ID))),
       }),
     },
     LeaseKeepAlive: {
+      role: 'client',
       // A client renews all its leases on one stream. One after the other, a few hundred would need too long.
       async *stream(requests: AsyncIterable<LeaseRequest>, call) {
-        const signal = call.hold()
         const renew = ({ ID }: LeaseRequest) => keepAlive(call.identity, toBigInt(ID))
-        yield* inOrder(requests, renew, signal)
+        yield* inOrder(requests, renew, new Wakeup(call))
       },
     },
     LeaseTimeToLive: {
+      role: 'reader',
       respond:
         ({ ID, keys: withKeys }: LeaseRequest & { readonly keys: boolean }, { identity }) =>
         () =>
@@ -78,6 +81,7 @@ export function leaseMethods({ store, header }: Etcd): Methods {
           }),
     },
     LeaseLeases: {
+      role: 'reader',
       respond:
         (_, { identity }) =>
         () =>
@@ -93,9 +97,8 @@ const renewalsMax = 64
 async function* inOrder<Request>(
   requests: AsyncIterable<Request>,
   respond: (request: Request) => Promise<object>,
-  signal: AbortSignal,
+  wakeup: Wakeup,
 ): AsyncIterable<object> {
-  const wakeup = new Wakeup(signal)
   const open: Promise<object>[] = []
   const reader = new Reader(requests, wakeup, renewalsMax)
   while (open.length > 0 || !reader.isOver) {

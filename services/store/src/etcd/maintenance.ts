@@ -2,8 +2,8 @@
 
 import { createHash } from 'node:crypto'
 import type { ReplicaStatus } from '@quorate/core'
-import { type Identity, RequestError } from '@quorate/server'
-import { checkRole, checkUnrestricted, Quota, RpcError } from '@quorate/server/internal'
+import { RequestError } from '@quorate/server'
+import { Quota, RpcError } from '@quorate/server/internal'
 import { checkRevision } from '../machine/compaction.ts'
 import { type Pausable, scan } from '../machine/reads.ts'
 import { keyBytes, positionAt, type StoreState } from '../machine/state.ts'
@@ -18,7 +18,7 @@ export const etcdVersion = '3.5.16'
 export const clusterMethods = ({ store: { node }, header }: Etcd): Methods => ({
   MemberList: {
     // As in etcd. Patroni asks for the members before it authenticates.
-    isPublic: true,
+    role: null,
     async respond({ linearizable }: { readonly linearizable: boolean }) {
       if (linearizable) await node.barrier()
       const members = node.status.nodes.map(({ node: ID, name, url, role }) => {
@@ -37,31 +37,40 @@ const snapshotsMax = 4
 const alarms = { none: 0, noSpace: 1 }
 const actions = { list: 0, raise: 1 }
 
+interface AlarmRequest {
+  readonly action: number
+  readonly alarm: number
+}
+
+const changesAlarm = ({ action, alarm }: AlarmRequest): boolean =>
+  action !== actions.list && alarm !== alarms.none
+
 export function maintenanceMethods({ store, header }: Etcd): Methods {
   const { node } = store
   const snapshots = new Quota(
     () => snapshotsMax,
     (name, most) => new RequestError(429, 'too-many-backups', `${name} already reads ${most} snapshots`),
   )
-  const hash = (identity: Identity, wanted: number) => {
-    checkRole(identity, 'operator')
-    checkUnrestricted(identity, 'A hash')
-    return node.readMaybeStale(true, async (state) => {
+  const hash = (wanted: number) =>
+    node.readMaybeStale(true, async (state) => {
       if (wanted > 0) checkRevision(state, wanted)
       const found = await store.finish(hashKeys(state, wanted > 0 ? wanted : state.revision))
       return { header: header(state.revision), hash: found, compact_revision: state.compacted || -1 }
     })
-  }
   return {
     Alarm: {
-      async respond({ action, alarm }: { readonly action: number; readonly alarm: number }, call) {
+      role: 'reader',
+      roleOf: (request: AlarmRequest) => (changesAlarm(request) ? 'operator' : 'reader'),
+      audit: ({ action }: AlarmRequest) => ({ isRaised: action === actions.raise }),
+      async respond(request: AlarmRequest, { submit }) {
+        const { action, alarm } = request
         // `etcdctl endpoint health` lists the alarms, and must notice a hung Corosync.
         const [wasFull] = await Promise.all([node.read(() => hasNoSpace(node)), node.probe()])
-        const isChange = action !== actions.list && alarm !== alarms.none
+        const isChange = changesAlarm(request)
         if (isChange && alarm !== alarms.noSpace)
           throw new RpcError('unimplemented', 'The only alarm is NOSPACE')
         const isRaised = action === actions.raise
-        if (isChange) await call.asOperator({ isRaised }, () => node.submit.setAlarm(isRaised))
+        if (isChange) await submit.setAlarm(isRaised)
         const isListed = isChange ? wasFull || isRaised : wasFull && action === actions.list
         const isWanted = alarm === alarms.none || alarm === alarms.noSpace
         const listed = isListed && isWanted ? [{ memberID: node.nodeid, alarm: alarms.noSpace }] : []
@@ -69,6 +78,7 @@ export function maintenanceMethods({ store, header }: Etcd): Methods {
       },
     },
     Status: {
+      role: 'reader',
       respond() {
         const { state, replica } = node
         const { primary, committed, applied, role } = replica.status
@@ -94,17 +104,20 @@ export function maintenanceMethods({ store, header }: Etcd): Methods {
         }
       },
     },
-    Defragment: { respond: () => ({ header: header(node.state.revision) }) },
-    Hash: { respond: (_, { identity }) => hash(identity, 0) },
+    Defragment: { role: 'reader', respond: () => ({ header: header(node.state.revision) }) },
+    Hash: { role: 'operator', respond: () => hash(0) },
     HashKV: {
-      respond: ({ revision }: { readonly revision: Int64 }, { identity }) =>
-        hash(identity, toNumber(revision)),
+      role: 'operator',
+      respond: ({ revision }: { readonly revision: Int64 }) => hash(toNumber(revision)),
     },
     Snapshot: {
+      role: 'operator',
+      audit: () => ({}),
       async *stream(_, call) {
         const giveBack = snapshots.take(call.identity.name)
         try {
-          const state = await call.asOperator({}, () => node.read((state) => state))
+          const state = await node.read((state) => state)
+          call.keepState()
           for await (const blob of node.yielding(encodeSnapshot(state))) if (blob) yield { blob }
         } finally {
           giveBack()
@@ -143,7 +156,7 @@ function* hashKeys(state: StoreState, revision: number): Pausable<number> {
 
 export const authMethods = ({ store: { node }, header }: Etcd): Methods => ({
   Authenticate: {
-    isPublic: true,
+    role: null,
     /** The password is an access token. The client gets it back, and sends it with each call. */
     async respond({ name, password: token }: { readonly name: string; readonly password: string }) {
       const isValid = (): boolean => node.identities.findName(token) === name

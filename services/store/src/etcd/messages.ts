@@ -1,8 +1,9 @@
 // The values in etcd's messages, and what all its methods share.
 
-import type { RpcCall } from '@quorate/server/internal'
+import type { RpcCall, RpcRule, StreamItem } from '@quorate/server/internal'
 import protobuf, { type Field, type Type } from 'protobufjs'
 import { keyBytesMax } from '../machine/config.ts'
+import type { store } from '../machine/machine.ts'
 import type { Version } from '../machine/reads.ts'
 import { encodeKey, type KeyRange, keyBytes, oneKey } from '../machine/state.ts'
 import type { KeyValueStore } from '../server/key-value-store.ts'
@@ -74,23 +75,29 @@ export function omitDefaults(type: Type, message: object): object {
 /** The store, as etcd's methods use it. */
 export interface Etcd {
   readonly store: KeyValueStore
+  /** This node's limit for a response, which follows from its heap. It applies besides the store's setting. */
+  readonly responseBytesMax: number
   /** Returns the message `ResponseHeader`. */
   header(revision: number): object
 }
 
+export type EtcdCall = RpcCall<typeof store>
+
 /**
- * The methods of one service, by name. `answer` takes one request, and `stream` may take and give several messages. If a
- * response may be long, `answer` returns a function that builds it: see `RpcMethod`.
+ * The methods of one service, by name. `respond` takes one request, and `stream` may take and give several messages. If a
+ * response may be long, they return or yield a function that builds it: see `RpcMethod`.
  */
 export type Methods = Readonly<
   Record<
     string,
-    | {
-        respond(request: never, call: RpcCall): object | Promise<object>
-        readonly isPublic?: boolean
-        /** True if the response can take any time. */
-        readonly waits?: boolean
-      }
-    | { stream(requests: AsyncIterable<never>, call: RpcCall): AsyncIterable<object> }
+    RpcRule &
+      (
+        | {
+            respond(request: never, call: EtcdCall): object | Promise<object>
+            /** True if the response can take any time. */
+            readonly waits?: boolean
+          }
+        | { stream(requests: AsyncIterable<never>, call: EtcdCall): AsyncIterable<StreamItem> }
+      )
   >
 >

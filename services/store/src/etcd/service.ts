@@ -44,7 +44,7 @@ const shortRequestBytesMax = 16 * 1024
 export async function serveEtcd(app: Routes, host: StoreHost): Promise<void> {
   const { node, context: store, rpc } = host
   const requestBytesMax = (): number => node.state.config.requestBytesMax
-  const etcd = { store, header: makeHeaders(store) }
+  const etcd = { store, responseBytesMax: rpc.responseBytesMax, header: makeHeaders(store) }
   const methods = new Map<string, EtcdMethod>()
   for (const [fullName, define] of Object.entries(services)) {
     const { name: service, methodsArray } = readEtcdProtocol().lookupService(fullName)
@@ -52,7 +52,7 @@ export async function serveEtcd(app: Routes, host: StoreHost): Promise<void> {
     for (const { name, resolvedRequestType, resolvedResponseType } of methodsArray) {
       const [input, output] = [resolvedRequestType, resolvedResponseType] as [Type, Type]
       const method = defined[name] as Methods[string]
-      const isShort = 'stream' in method || method.isPublic || method.waits
+      const isShort = 'stream' in method || method.role === null || method.waits
       methods.set(`/${fullName}/${name}`, {
         ...method,
         ...(isShort && { requestBytesMax: shortRequestBytesMax }),
@@ -69,6 +69,7 @@ export async function serveEtcd(app: Routes, host: StoreHost): Promise<void> {
     }
   }
   rpc.served = {
+    node,
     find(path, metadata) {
       checkLeader(node.replica, metadata)
       return methods.get(path) ?? rejectUnknown(path)

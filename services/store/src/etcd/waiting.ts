@@ -1,25 +1,29 @@
 // Helpers for calls that wait for several things: for requests, for changes of keys, and for their end.
 
-import type { KeyValueStore } from '../server/key-value-store.ts'
-import type { KeyEvent, WatchOptions } from '../server/watches.ts'
+import type { RpcCall } from '@quorate/server/internal'
 
-/** Wakes a call that waits. If it does not wait at present, its next wait ends immediately. */
+/** Wakes a call that waits, once, and in its client's turn. If it does not wait at present, its next wait ends immediately. */
 export class Wakeup {
+  readonly #call: Pick<RpcCall, 'inTurn'>
   readonly #signal: AbortSignal
   #hasRung = false
   #wake: (() => void) | null = null
 
-  constructor(signal: AbortSignal) {
-    this.#signal = signal
-    signal.addEventListener('abort', this.ring, { once: true })
+  /** @throws the errors of `call.hold` */
+  constructor(call: Pick<RpcCall, 'hold' | 'inTurn'>) {
+    this.#call = call
+    this.#signal = call.hold()
+    this.#signal.addEventListener('abort', this.ring, { once: true })
   }
 
   readonly ring = (): void => {
+    const wake = this.#wake
     this.#hasRung = true
-    this.#wake?.()
+    this.#wake = null
+    if (wake !== null) void this.#call.inTurn(wake)
   }
 
-  /** @throws the signal's reason, once it has fired */
+  /** @throws the reason of the call's signal, once it has fired */
   async wait(): Promise<void> {
     if (!this.#hasRung && !this.#signal.aborted)
       await new Promise<void>((resolve) => {
@@ -27,10 +31,6 @@ export class Wakeup {
       })
     this.#hasRung = false
     this.#signal.throwIfAborted()
-  }
-
-  close(): void {
-    this.#signal.removeEventListener('abort', this.ring)
   }
 }
 
@@ -74,26 +74,5 @@ export class Reader<Request> {
       this.#status = { error }
       this.#wakeup.ring()
     }
-  }
-}
-
-/** Yields the changes of some keys. Returns if a compaction has overtaken it, so read them again. @throws the signal's reason */
-export async function* follow(
-  { watches }: KeyValueStore,
-  options: Omit<WatchOptions, 'wake'>,
-  signal: AbortSignal,
-): AsyncGenerator<KeyEvent, void> {
-  const wakeup = new Wakeup(signal)
-  const watch = watches.open({ ...options, wake: wakeup.ring })
-  try {
-    for (;;) {
-      const news = watch.next()
-      if (news?.type === 'compacted') return
-      if (news === null) await wakeup.wait()
-      else yield* news.events
-    }
-  } finally {
-    watch.close()
-    wakeup.close()
   }
 }

@@ -1,9 +1,8 @@
 // The service Watch. One stream carries many watches. The stream makes a response only when its client can take one, so
-// a slow client holds its watches back instead of filling the node's memory.
+// a slow client holds its watches back instead of filling the node's memory. While it pauses, it keeps only their positions.
 
 import { RequestError } from '@quorate/server'
-import { Quota, type RpcCall, type RpcError, rpcCodes } from '@quorate/server/internal'
-import { sizeOfChange } from '../machine/changes.ts'
+import { Quota, type RpcCall, type RpcError, rpcCodes, type StreamItem } from '@quorate/server/internal'
 import { KeyScope } from '../server/key-scope.ts'
 import type { KeyEvent, Watch } from '../server/watches.ts'
 import { etcdError, explain } from './errors.ts'
@@ -39,7 +38,6 @@ interface Watcher {
   readonly watch: Watch
   /** First revision that it reports. */
   readonly from: number
-  readonly isWanted: (event: KeyEvent) => boolean
   readonly wantsProgress: boolean
   readonly mayFragment: boolean
   readonly giveBack: () => void
@@ -55,6 +53,9 @@ const noWatch = -1
 /** Time between two notices of progress for a quiet watch that has asked for them, in milliseconds. */
 const progressMs = 5_000
 
+/** Estimated memory of a watcher, apart from its range. */
+const watcherBytes = 1_000
+
 export function watchMethods(etcd: Etcd): Methods {
   const quota = new Quota(
     () => etcd.store.node.limits.pollsPerClientMax,
@@ -63,6 +64,7 @@ export function watchMethods(etcd: Etcd): Methods {
   )
   return {
     Watch: {
+      role: 'reader',
       stream: (requests: AsyncIterable<WatchRequest>, call) =>
         new WatchStream(etcd, quota, call).run(requests),
     },
@@ -77,6 +79,8 @@ class WatchStream {
   readonly #watchers = new Map<bigint, Watcher>()
   /** Watchers that may have events. They take turns. */
   readonly #due = new Set<Watcher>()
+  /** True after a fragment. Clients expect its rest next, so the first due watcher continues, and nothing comes between. */
+  #isFragmented = false
   #nextId = 0n
   #owesProgress = false
   #isIntervalOver = false
@@ -85,11 +89,11 @@ class WatchStream {
     this.#etcd = etcd
     this.#quota = quota
     this.#call = call
-    this.#wakeup = new Wakeup(call.hold())
+    this.#wakeup = new Wakeup(call)
   }
 
   /** Continues after the last request, until the call ends. */
-  async *run(requests: AsyncIterable<WatchRequest>): AsyncIterable<object> {
+  async *run(requests: AsyncIterable<WatchRequest>): AsyncIterable<StreamItem> {
     const reader = new Reader(requests, this.#wakeup, 1)
     const timer = setInterval(() => {
       this.#isIntervalOver = true
@@ -99,11 +103,13 @@ class WatchStream {
       for (;;) {
         const request = reader.take()
         if (request !== undefined) yield* this.#handle(request)
-        const [watcher] = this.#due
-        // `yield*` would await each step of these generators, even the last, empty one.
-        if (watcher !== undefined) for (const response of this.#report(watcher)) yield response
+        const isDue = this.#due.size > 0
+        if (isDue)
+          do yield this.#report
+          while (this.#isFragmented)
+        // `yield*` would await each step of this generator, even the last, empty one.
         for (const response of this.#reportProgress()) yield response
-        if (request === undefined && watcher === undefined) await this.#wakeup.wait()
+        if (request === undefined && !isDue) await this.#wakeup.wait()
       }
     } finally {
       clearInterval(timer)
@@ -134,8 +140,12 @@ class WatchStream {
       return this.#reject('mvcc: watcher range is empty')
     const id = toBigInt(request.watch_id) || this.#chooseId()
     if (this.#watchers.has(id)) return this.#reject('mvcc: duplicate watch ID provided on the WatchStream')
-    const giveBack = this.#quota.take(identity.name)
+    const giveBack = this.#count(watcherBytes + range.from.length + (range.below?.length ?? 0))
     const from = toNumber(request.start_revision) || store.watches.state.revision + 1
+    const skips = {
+      puts: request.filters.includes(filters.noPut),
+      deletions: request.filters.includes(filters.noDelete),
+    }
     const wake = (): void => {
       this.#due.add(watcher)
       this.#wakeup.ring()
@@ -149,12 +159,26 @@ class WatchStream {
         wantsProgress: request.progress_notify,
         mayFragment: request.fragment,
       },
-      watch: store.watches.open({ ranges: [range], from, withPrevious: request.prev_kv, wake }),
-      isWanted: selectEvents(request.filters),
+      watch: store.watches.open({ ranges: [range], from, withPrevious: request.prev_kv, skips, wake }),
     }
     this.#watchers.set(id, watcher)
     wake()
     return this.#response(id, { created: true })
+  }
+
+  /** Counts a watcher against the client's limits, until the returned function is called. */
+  #count(bytes: number): () => void {
+    const giveBack = this.#quota.take(this.#call.identity.name)
+    try {
+      const release = this.#call.reserve(bytes)
+      return () => {
+        release()
+        giveBack()
+      }
+    } catch (error) {
+      giveBack()
+      throw error
+    }
   }
 
   #reject(reason: string): object {
@@ -173,38 +197,34 @@ class WatchStream {
     return this.#nextId++
   }
 
-  *#report(watcher: Watcher): Iterable<object> {
-    const { id, watch } = watcher
-    this.#due.delete(watcher)
-    const news = watch.next()
-    if (news === null) return
+  /** Returns the next response of the first due watcher, if it has one. */
+  readonly #report = (): object | null => {
+    const watcher = this.#due.values().next().value as Watcher
+    const { id, watch, mayFragment } = watcher
+    const { config } = this.#etcd.store.watches.state
+    const responseBytesMax = Math.min(config.responseBytesMax, this.#etcd.responseBytesMax)
+    const news = watch.next(mayFragment ? config.requestBytesMax : responseBytesMax)
+    this.#isFragmented = mayFragment && news?.type === 'events' && news.isFragment
+    if (!this.#isFragmented) this.#due.delete(watcher)
+    if (news === null) return null
     if (news.type === 'compacted') {
       this.#remove(watcher)
-      yield {
+      return {
         header: this.#etcd.header(0),
         watch_id: `${id}`,
         canceled: true,
         compact_revision: news.compacted,
       }
-      return
     }
-    if (watch.progress === null) this.#due.add(watcher)
-    const { requestBytesMax, responseBytesMax } = this.#etcd.store.watches.state.config
-    const parts = split(
-      news.events.filter(watcher.isWanted),
-      watcher.mayFragment ? requestBytesMax : responseBytesMax,
-    )
-    if (parts.length > 1 && !watcher.mayFragment) {
+    if (news.isFragment && !mayFragment) {
       this.#remove(watcher)
       const reason = `One revision has more than ${responseBytesMax} bytes of events. Watch with fragments`
-      yield this.#response(id, { canceled: true, cancel_reason: reason })
-      return
+      return this.#response(id, { canceled: true, cancel_reason: reason })
     }
-    for (const [place, events] of parts.entries()) {
-      watcher.isQuiet = false
-      yield this.#response(id, { events: events.map(showEvent), fragment: place < parts.length - 1 })
-    }
-  }
+    if (watch.progress === null) this.#due.add(watcher)
+    watcher.isQuiet = false
+    return this.#response(id, { events: news.events.map(showEvent), fragment: news.isFragment })
+  };
 
   /** A notice of progress promises that all events up to its revision were sent. So it waits for them. */
   *#reportProgress(): Iterable<object> {
@@ -238,27 +258,8 @@ class WatchStream {
   }
 }
 
-/** Keeps only these two flags, because the request shares its memory with the bytes of others. */
-function selectEvents(given: readonly number[]): Watcher['isWanted'] {
-  const [noPut, noDelete] = [given.includes(filters.noPut), given.includes(filters.noDelete)]
-  return ({ value }) => !(value === null ? noDelete : noPut)
-}
-
 /** Formats an error as etcd's client in Go does, which compares this text. */
 const describe = ({ message }: RpcError): string => `rpc error: code = PermissionDenied desc = ${message}`
-
-/** Divides events into parts of at most `bytesMax`. An event that is larger on its own gets a separate part. */
-function split(events: readonly KeyEvent[], bytesMax: number): KeyEvent[][] {
-  const parts: KeyEvent[][] = []
-  let bytes = Number.POSITIVE_INFINITY
-  for (const event of events) {
-    const size = sizeOfChange(event) + (event.before === undefined ? 0 : sizeOfChange(event.before))
-    bytes += size
-    if (bytes > bytesMax) [bytes, parts[parts.length]] = [size, []]
-    parts.at(-1)?.push(event)
-  }
-  return parts
-}
 
 const showEvent = (event: KeyEvent): object => ({
   type: event.value === null ? 1 : 0,

@@ -182,8 +182,9 @@ export class ReadBudget {
   #rows = 0
   #pauseAtRows = rowsPerPause
 
-  constructor({ config, changes }: StoreState) {
-    this.#bytesMax = config.responseBytesMax
+  /** @param bytesMax a limit of this node, which applies besides that of the store */
+  constructor({ config, changes }: StoreState, bytesMax = Number.POSITIVE_INFINITY) {
+    this.#bytesMax = Math.min(config.responseBytesMax, bytesMax)
     this.#rowsMax = spareRows + passesMax * changes.size
   }
 

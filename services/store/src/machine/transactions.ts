@@ -245,9 +245,10 @@ export function* readResult(
   state: StoreState,
   transaction: Transaction,
   outcome: TransactionOutcome,
+  responseBytesMax?: number,
 ): Pausable<TransactionResult | null> {
   const { base } = outcome
-  const budget = new ReadBudget(state)
+  const budget = new ReadBudget(state, responseBytesMax)
   // The response to a plain put or deletion needs no history.
   let [changed, oldest] = [0, Number.POSITIVE_INFINITY]
   const revision = (): number => (changed === 0 ? base : base + 1)

@@ -1,10 +1,9 @@
-// The store as all interfaces of a node use it. It checks permissions, decides what needs the log, and reads the
+// The store as all interfaces of a node use it. It checks the names of keys, decides what needs the log, and reads the
 // responses.
 
 import { type Commands, QuorateError } from '@quorate/core'
 import { type Identity, RequestError, type ServiceNode } from '@quorate/server'
 import type { RouteHost } from '@quorate/server/http'
-import { checkRole } from '@quorate/server/internal'
 import { countAttached } from '../machine/changes.ts'
 import { keyBytesMax } from '../machine/config.ts'
 import { findLease, type GrantInput, type LeaseOutcome, listAttached } from '../machine/leases.ts'
@@ -29,11 +28,17 @@ export type StoreNode = ServiceNode<typeof store>
 /** The store on a node, as its hand-written routes see it. */
 export type StoreHost = RouteHost<typeof store, KeyValueStore>
 
+/** The call of an operation, or of one of etcd's methods. The server has checked its role. */
+export interface StoreCall {
+  readonly identity: Identity
+  readonly submit: Commands<typeof store>
+}
+
 export interface TransactOptions {
   /** True: a transaction without changes reads this node's own state, which may be out of date. */
   readonly stale?: boolean
-  /** Submits the command, for example with an idempotency key. Default: `node.submit`. */
-  readonly submit?: Commands<typeof store>
+  /** This node's limit for the result, if it is lower than the setting with this name. */
+  readonly responseBytesMax?: number
 }
 
 /** A lease as its owner sees it. */
@@ -64,20 +69,22 @@ export class KeyValueStore {
 
   /** Runs a transaction. One without puts and deletions in any branch is a read, and does not enter the log. */
   async transact(
-    identity: Identity,
+    call: StoreCall,
     transaction: Transaction,
-    { stale = false, submit }: TransactOptions = {},
+    { stale = false, responseBytesMax }: TransactOptions = {},
   ): Promise<TransactionResult> {
+    const { identity } = call
     const { isChange, isLarge } = check(identity, transaction, this.node)
     const input = { ...transaction, caller: callerOf(identity) }
     const { node } = this
     if (!isChange) {
-      const read = (state: StoreState) => this.finish(readResult(state, transaction, inspect(state, input)))
+      const read = (state: StoreState) =>
+        this.finish(readResult(state, transaction, inspect(state, input), responseBytesMax))
       return (await node.readMaybeStale(stale, read)) ?? rejectLate(node.state)
     }
-    const submitted = this.#submit(isLarge, () => (submit ?? node.submit).transact(input))
+    const submitted = this.#submit(isLarge, () => call.submit.transact(input))
     const result = await node.after(submitted, (outcome) =>
-      this.finish(readResult(node.state, transaction, outcome)),
+      this.finish(readResult(node.state, transaction, outcome, responseBytesMax)),
     )
     return result ?? rejectLate(node.state)
   }
@@ -90,32 +97,28 @@ export class KeyValueStore {
 
   /** Deletes the first keys of a range, as many as one request may change. A dry run deletes none. */
   async deleteFirst(
-    identity: Identity,
+    { identity, submit }: StoreCall,
     range: KeyRange,
-    submit: Commands<typeof store>,
     isDryRun = false,
   ): Promise<{ deleted: number; remaining: number }> {
-    checkRole(identity, 'client')
     new KeyScope(identity).check(range)
     if (isDryRun) return this.node.read(({ keys }) => ({ deleted: 0, remaining: keys.count(range) }))
     return this.#submit(true, () => submit.deleteFirst({ range, caller: callerOf(identity) }))
   }
 
-  async grant(identity: Identity, lease: Omit<GrantInput, 'caller'>): Promise<LeaseOutcome> {
-    checkRole(identity, 'client')
-    return this.node.submit.grant({ ...lease, caller: callerOf(identity) })
+  grant({ identity, submit }: StoreCall, lease: Omit<GrantInput, 'caller'>): Promise<LeaseOutcome> {
+    return submit.grant({ ...lease, caller: callerOf(identity) })
   }
 
+  /** Like the renewal of a session, this does not wait behind the commands of clients. */
   async keepAlive(identity: Identity, id: bigint): Promise<LeaseOutcome> {
-    checkRole(identity, 'client')
     return this.node.submit.keepAlive({ id, caller: callerOf(identity) })
   }
 
   /** Ends a lease, and deletes its keys. Returns the revision after that. */
-  async revoke(identity: Identity, id: bigint): Promise<number> {
-    checkRole(identity, 'client')
+  revoke({ identity, submit }: StoreCall, id: bigint): Promise<number> {
     const isLarge = countAttached(this.node.state, id) > fewKeys
-    return this.#submit(isLarge, () => this.node.submit.revoke({ id, caller: callerOf(identity) }))
+    return this.#submit(isLarge, () => submit.revoke({ id, caller: callerOf(identity) }))
   }
 
   /** Returns `null` if the lease does not exist in this state, or belongs to another identity. */
@@ -171,7 +174,7 @@ export function checkValue({ state }: StoreNode, value: Uint8Array): void {
     throw new RequestError(413, 'body-too-large', `The body must have at most ${requestBytesMax} bytes`)
 }
 
-/** Checks the permissions for all branches, so that a rejection tells nothing about the keys. */
+/** Checks the names in all branches, so that a rejection tells nothing about the keys. */
 function check(
   identity: Identity,
   transaction: Transaction,
@@ -192,7 +195,6 @@ function check(
       isChange ||= type === 'put' || type === 'delete'
       isLarge ||= type !== 'range' && (!isOneKey(range) || ++keys > fewKeys)
     }
-  if (isChange) checkRole(identity, 'client')
   return { isChange, isLarge: isLarge || keptBytes > fewBytes }
 }
 

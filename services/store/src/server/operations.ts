@@ -2,7 +2,7 @@
 
 import type { ImportedKey, ImportedLease, KeyContent } from '@quorate/client'
 import { type Identity, operationsOf, pageFields, pageOf, RequestError } from '@quorate/server'
-import { checkRole, checkUnrestricted, cliName, strict } from '@quorate/server/internal'
+import { checkRule, cliName, strict } from '@quorate/server/internal'
 import { z } from 'zod'
 import { checkCompaction, checkRevision } from '../machine/compaction.ts'
 import { requestBytesLimit } from '../machine/config.ts'
@@ -178,7 +178,7 @@ export const commands = {
       checkSize(node, puts)
       const transaction = { comparisons: [], success: puts, failure: [] }
       if (dryRun) return { revision: await context.checkTransaction(identity, transaction) }
-      return { revision: (await context.transact(identity, transaction, { submit })).revision }
+      return { revision: (await context.transact({ identity, submit }, transaction)).revision }
     },
   }),
 
@@ -229,8 +229,8 @@ export const commands = {
       deleted: z.number(),
       remaining: z.number().describe('Keys that still have the prefix. Send another request to delete them'),
     }),
-    run: ({ prefix, dryRun }, { context, identity, submit }) =>
-      context.deleteFirst(identity, withPrefix(encodeKey(prefix ?? '')), submit, dryRun),
+    run: ({ prefix, dryRun }, call) =>
+      call.context.deleteFirst(call, withPrefix(encodeKey(prefix ?? '')), dryRun),
   }),
 
   compact: define.command({
@@ -314,10 +314,7 @@ export const queries = {
     result: z.void(),
     async run({ replaces, ...growth }, { context, node, identity }) {
       const replaced = replaces === undefined ? null : withPrefix(encodeKey(replaces))
-      if (replaced !== null) {
-        checkRole(identity, 'operator')
-        checkUnrestricted(identity, 'A check with replaces')
-      }
+      if (replaced !== null) checkRule(identity, { role: 'operator', prefixes: 'unrestricted' })
       await node.read((state) =>
         context.finish(checkGrowth(node, state, { ...growth, replaced }, callerOf(identity))),
       )

@@ -67,11 +67,14 @@ export function addKeyRoutes(app: Routes, { node, run }: StoreHost): void {
       },
       ...allow('reader', { keys: '*' }),
     },
-    async ({ params: { '*': key }, query }, reply) => {
-      const found = await node.readMaybeStale(query.stale, (state) => findEntry(node.replica, state, key))
-      if (found === null) throw new RequestError(404, 'not-found', `There is no key '${key}'`)
-      reply.header('etag', tagOf(found.revision))
-      return found
+    async ({ params: { '*': key } }, reply) => {
+      await reply.type('application/json').sendRepeatable(async () => {
+        const found = await run(reply, (call) => call.read((state) => findEntry(node.replica, state, key)))
+        if (found === null) throw new RequestError(404, 'not-found', `There is no key '${key}'`)
+        reply.header('etag', tagOf(found.revision))
+        return { toJSON: () => found }
+      })
+      return reply
     },
   )
 

@@ -4,6 +4,7 @@
 // A watch that has read everything is idle. For idle watches, the node reads each new change only once, and wakes those
 // that it concerns.
 
+import { sizeOfChange } from '../machine/changes.ts'
 import type { StoreReplica } from '../machine/machine.ts'
 import { type KeyValue, readPrevious, toVersion, type Version } from '../machine/reads.ts'
 import {
@@ -29,13 +30,15 @@ export interface WatchOptions {
   /** First revision to report. It may lie in the future. */
   readonly from: number
   readonly withPrevious?: boolean
+  /** Kinds of events to leave out. */
+  readonly skips?: { readonly puts?: boolean; readonly deletions?: boolean }
   /** Called when `next` has something new. It must not call `next` itself synchronously. */
   wake(): void
 }
 
 export type WatchNews =
-  /** All changes of one or more revisions, in order. */
-  | { readonly type: 'events'; readonly events: readonly KeyEvent[] }
+  /** All events of one or more revisions, in order. After a fragment, the next events belong to the same revision. */
+  | { readonly type: 'events'; readonly events: readonly KeyEvent[]; readonly isFragment: boolean }
   /** The watch has ended, because it needs revisions below `compacted`. */
   | { readonly type: 'compacted'; readonly compacted: number }
 
@@ -108,6 +111,8 @@ export class Watch {
   readonly #compacted: number
   /** Next revision to read. It stays behind while the watch is idle. */
   #next: number
+  /** After a fragment, the first change of `#next` that is unread. */
+  #within: Position | null = null
   #status: 'reading' | 'idle' | 'closed' = 'reading'
 
   /** Only `Watches` calls this. */
@@ -130,8 +135,10 @@ export class Watch {
   /**
    * Returns the next events; `null` if there are none at present. Call it again after each result, and after each call
    * of `wake`. Call it once at the start.
+   *
+   * @param bytesMax a larger revision is returned in fragments, each with at least one event. See `sizeOfChange`
    */
-  next(): WatchNews | null {
+  next(bytesMax = Number.POSITIVE_INFINITY): WatchNews | null {
     if (this.#status !== 'reading') return null
     const { state } = this.#watches
     // A watch that already runs continues until the sweep, so that it survives a compaction of its own latest events.
@@ -140,10 +147,10 @@ export class Watch {
       this.close()
       return { type: 'compacted', compacted: state.compacted }
     }
-    const events = this.#read(state, oldest)
+    const events = this.#read(state, oldest, bytesMax)
     if (this.#next > state.revision) this.#setStatus('idle')
     else if (events.length === 0) setImmediate(this.#options.wake)
-    return events.length === 0 ? null : { type: 'events', events }
+    return events.length === 0 ? null : { type: 'events', events, isFragment: this.#within !== null }
   }
 
   close(): void {
@@ -161,30 +168,34 @@ export class Watch {
     this.#options.wake()
   }
 
-  #read(state: StoreState, oldest: number): KeyEvent[] {
-    const events: KeyEvent[] = []
-    // A transaction can put one key thousands of times. Its later events take the previous value from the first.
+  #read(state: StoreState, oldest: number, bytesMax: number): KeyEvent[] {
+    const { withPrevious, skips } = this.#options
+    const from = this.#within ?? positionAt(this.#next)
     const befores = new Map<Position, KeyValue | undefined>()
-    let [count, bytes] = [0, 0]
-    for (const [position, change] of state.changes.range({ from: positionAt(this.#next) })) {
+    const events: KeyEvent[] = []
+    /** Number of events before those of the current revision. */
+    let complete = 0
+    const totals = { changes: 0, bytes: 0, memory: 0 }
+    this.#within = null
+    for (const [position, change] of state.changes.range({ from })) {
       const modRevision = revisionAt(position)
-      if (modRevision > this.#next && (count >= readMax || bytes >= batchBytes)) {
-        this.#next = modRevision
+      const isFirst = modRevision > this.#next
+      this.#next = modRevision
+      if (isFirst && (totals.changes >= readMax || totals.bytes >= batchBytes)) return events
+      if (isFirst) complete = events.length
+      totals.changes += 1
+      if (!this.concerns(change.key) || (change.value === null ? skips?.deletions : skips?.puts)) continue
+      // As in etcd, a put that creates a key has no previous value, even if its transaction has deleted the key first.
+      const hasPrevious = withPrevious && modRevision > oldest && change.createRevision !== modRevision
+      const before = hasPrevious ? readBefore(state, change, position, befores) : undefined
+      totals.memory += sizeOfChange(change) + (before === undefined ? 0 : sizeOfChange(before))
+      if (totals.memory > bytesMax && events.length > 0) {
+        if (complete > 0) return events.slice(0, complete)
+        this.#within = position
         return events
       }
-      this.#next = modRevision
-      count += 1
-      if (!this.concerns(change.key)) continue
-      let before: KeyValue | undefined
-      if (this.#options.withPrevious && modRevision > oldest) {
-        const { previous, createRevision } = change
-        const isRepeated = previous !== null && revisionAt(previous) === modRevision
-        befores.set(position, isRepeated ? befores.get(previous) : readPrevious(state, change))
-        // As in etcd, a put that creates a key has no previous value, even if its transaction has deleted the key first.
-        if (createRevision !== modRevision) before = befores.get(position)
-      }
       events.push(Object.assign(toVersion(change, position), { before }))
-      bytes += sizeOf(change) + (before === undefined ? 0 : sizeOf(before))
+      totals.bytes += sizeOf(change) + (before === undefined ? 0 : sizeOf(before))
     }
     this.#next = Math.max(this.#next, state.revision + 1)
     return events
@@ -194,6 +205,27 @@ export class Watch {
     this.#status = status
     this.#noteIdle(this, status === 'idle')
   }
+}
+
+/**
+ * Returns a key as it was before the revision of a change.
+ *
+ * @param known the results so far. A transaction can put one key thousands of times
+ */
+function readBefore(
+  state: StoreState,
+  change: Change,
+  position: Position,
+  known: Map<Position, KeyValue | undefined>,
+): KeyValue | undefined {
+  const start = positionAt(revisionAt(position))
+  let first = change
+  while (first.previous !== null && first.previous >= start && !known.has(first.previous))
+    first = state.changes.get(first.previous) as Change
+  const { previous } = first
+  const before = previous !== null && previous >= start ? known.get(previous) : readPrevious(state, first)
+  known.set(position, before)
+  return before
 }
 
 const sizeOf = ({ key, value }: Change): number => 50 + key.length + (value?.length ?? 0)

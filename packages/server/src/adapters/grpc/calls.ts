@@ -1,12 +1,24 @@
 // Remote procedure calls, as a service defines them. grpc.ts serves them over HTTP/2. A service can also offer the same
-// methods in its own routes, with `RpcCalls.begin`.
+// methods in its own routes: see over-http.ts. Either way, a call has the checks, limits and audit of an operation.
 
 import type { Identity } from '@quorate/client'
-import { QuorateError } from '@quorate/core'
-import { checkRule } from '../../access/rules.ts'
-import { type Audit, type AuditedRequest, pick } from '../../dispatch/audit.ts'
+import { type Commands, type Machine, QuorateError } from '@quorate/core'
+import { checkRule, type Role, type Rule } from '../../access/rules.ts'
+import { callerOf } from '../../access/users.ts'
+import { type AuditedRequest, type AuditRule, type AuditTrail, findAuditRule } from '../../dispatch/audit.ts'
+import {
+  type CountedPeer,
+  countOldState,
+  estimateInputBytes,
+  reserveCall,
+} from '../../dispatch/call-memory.ts'
+import type { DispatcherOptions } from '../../dispatch/dispatcher.ts'
 import { RequestError } from '../../errors.ts'
+import type { Sender } from '../../overload/command-window.ts'
+import { clientName, type Stage } from '../../overload/fair-scheduler.ts'
+import type { JsonSize } from '../../overload/json-values.ts'
 import { type HttpLimits, Quota } from '../../overload/limits.ts'
+import type { ServiceNode } from '../../service/service-node.ts'
 
 /** The status codes of gRPC: https://grpc.io/docs/guides/status-codes/ */
 export const rpcCodes = {
@@ -56,22 +68,24 @@ export class RpcError extends Error {
 export type RpcMetadata = Readonly<Record<string, string | string[] | undefined>>
 
 /** One call, as its method sees it. */
-export interface RpcCall {
+export interface RpcCall<M extends Machine = Machine> {
   readonly identity: Identity
+  /** Submits commands for the caller, in turn with those of other clients. They have no idempotency key. */
+  readonly submit: Commands<M>
   /**
    * Returns a signal for a call that waits. It fires when the client has gone, and when this node shuts down or loses its
    * majority. From now on, the call counts as one of the client's streams.
    *
    * @throws {RequestError} `too-many-streams`
+   * @throws {QuorateError} `Overloaded`
    */
   hold(): AbortSignal
-  /**
-   * Runs an action that needs an operator without prefixes, and adds it to the audit with its outcome.
-   *
-   * @param body the fields of the request that the audit shows
-   * @throws {RequestError} `forbidden`
-   */
-  asOperator<Result>(body: object, action: () => Promise<Result>): Promise<Result>
+  /** Runs a task in the client's turn. Use it for all work after an `await`. */
+  inTurn<Result>(task: () => Result): Result | Promise<Result>
+  /** Counts further memory of the call, until the returned function is called. @throws {QuorateError} `Overloaded` */
+  reserve(bytes: number): () => void
+  /** As in `RouteHost`. */
+  keepState(): void
 }
 
 /**
@@ -80,21 +94,49 @@ export interface RpcCall {
  */
 type RpcResult<Response> = Response | (() => Response | Promise<Response>)
 
-export type RpcMethod<Request = never, Response = object> = {
-  /** True if the method needs no credential. It must then not use `call.identity`. All others need at least a reader. */
-  readonly isPublic?: boolean
+/**
+ * A short response of a stream, or a function that builds the next one, and may return `null` for none. The node calls it
+ * once, in the client's turn. A generator would keep a long response in memory for as long as it pauses.
+ */
+export type StreamItem<Response = object> = Response | (() => Response | null)
+
+/** Who may call a method. An operator's method also needs an identity without prefixes. All others check their names. */
+export interface RpcRule<Request = never> {
+  /** The lowest role; `null` if the method needs no credential. It must then not use `call.identity`. */
+  readonly role: Role | null
+  /** Returns the role for one request of a method that is no stream. Default: `role`. */
+  roleOf?(request: Request): Role
+  /** Audits the calls that need an operator. Returns what the log may show of a request. */
+  audit?(request: Request): object
+}
+
+export type RpcMethod<Request = never, Response = object> = RpcRule<Request> & {
   /** Replaces the limit of the interface. Set a low one if the method is public or waits, because calls keep their requests. */
   readonly requestBytesMax?: number
   decode(bytes: Uint8Array): Request
   encode(response: Response): Uint8Array
-} & (
-  | { respond(request: Request, call: RpcCall): RpcResult<Response> | Promise<RpcResult<Response>> }
-  /** The node takes the next response only when the client can receive it, and in the client's turn. */
-  | { stream(requests: AsyncIterable<Request>, call: RpcCall): AsyncIterable<Response> }
-)
+} & (UnaryMethod<Request, Response> | StreamMethod<Request, Response>)
 
-/** The gRPC interface of a service. Its methods check roles and prefixes themselves. */
+interface UnaryMethod<Request = never, Response = object> {
+  respond(request: Request, call: RpcCall): RpcResult<Response> | Promise<RpcResult<Response>>
+}
+
+interface StreamMethod<Request = never, Response = object> {
+  /** The node takes the next item only when the client can receive it, and in the client's turn. */
+  stream(requests: AsyncIterable<Request>, call: RpcCall): AsyncIterable<StreamItem<Response>>
+}
+
+export const toRule = (role: Role | null): Rule => ({
+  role,
+  prefixes: role === 'operator' ? 'unrestricted' : 'scoped',
+})
+
+export const toAuditRule = ({ audit }: RpcRule, role: Role | null): AuditRule | null =>
+  findAuditRule(role, audit !== undefined)
+
+/** The gRPC interface of a service. */
 export interface RpcInterface {
+  readonly node: Pick<ServiceNode, 'submitWith'>
   /**
    * @param path such as `/etcdserverpb.KV/Put`
    * @throws {RpcError} there is no such method, or this node cannot serve a call with this metadata now
@@ -106,23 +148,26 @@ export interface RpcInterface {
   explain(error: unknown, metadata: RpcMetadata): RpcError | null
 }
 
-/** A call that the node must end with `end`. */
-export interface OpenCall extends RpcCall {
-  end(): void
+/** The client of a call, as its adapter knows it. */
+export interface RpcPeer extends CountedPeer {
+  disconnect(): void
+  /** Called when the call has reserved `bytes`. */
+  noteHold?(): void
 }
 
-/** The calls of a node that wait. */
+type RpcOptions = Pick<DispatcherOptions, 'audit' | 'backlog' | 'replica' | 'scheduler' | 'window'>
+
+/** The calls of a node. */
 export class RpcCalls {
   /** `null` unless the service speaks gRPC. */
   served: RpcInterface | null = null
-  /** The audit of the node, which its HTTP routes use, too. */
-  readonly audit: Audit
+  readonly options: RpcOptions
   readonly #quota: Quota
   readonly #held = new Set<AbortController>()
   #ended: QuorateError | null = null
 
-  constructor(limits: () => HttpLimits, audit: Audit) {
-    this.audit = audit
+  constructor(limits: () => HttpLimits, options: RpcOptions) {
+    this.options = options
     this.#quota = new Quota(
       () => limits().streamsPerClientMax,
       (client, most) =>
@@ -134,30 +179,24 @@ export class RpcCalls {
     )
   }
 
-  /** @param onHold called when the call has started to count as one of the client's streams */
-  begin(request: AuditedRequest, onHold?: () => void): OpenCall {
-    const { identity } = request
-    let held: { readonly controller: AbortController; readonly giveBack: () => void } | null = null
-    let isOver = false
-    return {
-      identity,
-      asOperator: (body, action) => this.#runAudited(request, body, action),
-      hold: () => {
-        if (isOver || this.#ended !== null) return AbortSignal.abort(this.#ended ?? cancelled())
-        held ??= { giveBack: this.#quota.take(identity.name), controller: new AbortController() }
-        this.#held.add(held.controller)
-        onHold?.()
-        return held.controller.signal
-      },
-      end: () => {
-        if (isOver) return
-        isOver = true
-        if (held === null) return
-        this.#held.delete(held.controller)
-        held.giveBack()
-        held.controller.abort(cancelled())
-      },
-    }
+  /** Size of the longest response that a method may build. Its objects, strings and bytes exist side by side for a moment. */
+  get responseBytesMax(): number {
+    return Math.floor(this.options.backlog.bytesMax / 4)
+  }
+
+  /** Counts a call as a stream of an identity, until its peer closes. Returns the signal of `RpcCall.hold`. */
+  hold(identity: string, peer: RpcPeer): AbortSignal {
+    if (peer.isClosed || this.#ended !== null) return AbortSignal.abort(this.#ended ?? cancelled())
+    peer.onClose(this.#quota.take(identity))
+    reserveCall(this.options.backlog, peer, 0, true)?.()
+    peer.noteHold?.()
+    const controller = new AbortController()
+    this.#held.add(controller)
+    peer.onClose(() => {
+      this.#held.delete(controller)
+      controller.abort(cancelled())
+    })
+    return controller.signal
   }
 
   /** Fires the signals of all waiting calls. */
@@ -170,23 +209,142 @@ export class RpcCalls {
     this.#ended = new QuorateError('Closed', 'This node is shutting down', { outcome: 'unapplied' })
     this.fail(this.#ended)
   }
+}
 
-  async #runAudited<Result>(
-    request: AuditedRequest,
-    body: object,
-    action: () => Promise<Result>,
-  ): Promise<Result> {
-    let finish = (status: number): void => this.audit.reject(request, status)
+const submitters: ProxyHandler<OpenCall> = {
+  get: (call, name) => (input: unknown) => call.submitCommand(name as string, input),
+}
+
+/** A call whose client is authenticated. Its adapter calls `respond` or `stream`, and reports its own errors with `fail`. */
+export class OpenCall implements RpcCall, Sender {
+  readonly identity: Identity
+  readonly #calls: RpcCalls
+  readonly #request: AuditedRequest
+  readonly #peer: RpcPeer
+  #trail!: AuditTrail
+  #signal: AbortSignal | null = null
+
+  /** @throws {RequestError} `forbidden` */
+  constructor(calls: RpcCalls, method: RpcRule, request: AuditedRequest, peer: RpcPeer) {
+    this.identity = request.identity
+    this.#calls = calls
+    this.#request = request
+    this.#peer = peer
+    this.#check(method, method.role)
+  }
+
+  get submit(): RpcCall['submit'] {
+    return new Proxy(this, submitters) as never
+  }
+
+  submitCommand(name: string, input: unknown): Promise<unknown> {
+    const { node } = this.#calls.served as RpcInterface
+    // A call that has waited must be able to give up its place, also when its client has gone.
+    const sender = this.#signal === null ? this : { identity: this.identity, isClosed: false, onClose: () => () => {} }
+    return this.#calls.options.window.run(sender, (onApplied) =>
+      Reflect.get(node.submitWith({ caller: callerOf(this.identity), onApplied }), name)(input),
+    )
+  }
+
+  get isClosed(): boolean {
+    return this.#peer.isClosed
+  }
+
+  onClose(listener: () => void): () => void {
+    return this.#peer.onClose(listener)
+  }
+
+  hold(): AbortSignal {
+    this.#signal ??= this.#calls.hold(this.identity.name, this.#peer)
+    return this.#signal
+  }
+
+  inTurn<Result>(task: () => Result, stage: Stage = 'begin'): Result | Promise<Result> {
+    return this.#calls.options.scheduler.call(this.#peer.client, stage, task)
+  }
+
+  reserve(bytes: number): () => void {
+    return this.#calls.options.backlog.reserve(clientName(this.#peer.client), bytes)
+  }
+
+  keepState(): void {
+    const { backlog, replica } = this.#calls.options
+    countOldState(backlog, replica, this.#peer)
+  }
+
+  /** Call this in the client's turn. @param size that of the request */
+  async respond(method: RpcRule & UnaryMethod, request: never, size: JsonSize): Promise<RpcResult<object>> {
+    const role = method.roleOf?.(request) ?? method.role
+    if (role !== method.role) this.#check(method, role)
+    let release: (() => void) | null = null
     try {
-      checkRule(request.identity, { role: 'operator', prefixes: 'unrestricted' })
-      finish = this.audit.start(request, { body: pick(body, Object.keys(body)) })
-      const result = await action()
-      finish(200)
+      release = this.#start(method, role, request, size)
+      const result = await method.respond(request, this)
+      this.#trail.end(200)
       return result
     } catch (error) {
-      finish(this.served?.explain(error, {})?.status ?? 500)
+      this.fail(error)
+      throw error
+    } finally {
+      release?.()
+    }
+  }
+
+  /**
+   * Runs a stream to its end. The audit gets its status with the first response.
+   *
+   * @param size that of the requests that the adapter has already read
+   * @param send resolves when the client can receive the next response, or has gone. It must not keep the response
+   */
+  async stream(
+    method: RpcRule & StreamMethod,
+    requests: AsyncIterable<never>,
+    size: JsonSize,
+    send: (response: object) => Promise<void>,
+  ): Promise<void> {
+    const items = method.stream(requests, this)[Symbol.asyncIterator]()
+    const sendItem = (item: StreamItem): Promise<void> | null => {
+      const response: object | null = typeof item === 'function' ? item() : item
+      this.#trail.end(200)
+      return response === null ? null : send(response)
+    }
+    try {
+      this.#start(method, method.role, undefined as never, size)?.()
+      while (!this.#peer.isClosed) {
+        const { done, value } = await this.inTurn(() => items.next())
+        if (done) return
+        await this.inTurn(() => (this.#peer.isClosed ? null : sendItem(value)), 'encode')
+      }
+      throw cancelled()
+    } catch (error) {
+      this.fail(error)
+      throw error
+    } finally {
+      await items.return?.()
+    }
+  }
+
+  /** Writes the status of an error to the audit, unless the call already has one. */
+  fail(error: unknown): void {
+    this.#trail.end(this.#calls.served?.explain(error, {})?.status ?? 500)
+  }
+
+  #check(method: RpcRule, role: Role | null): void {
+    this.#trail = this.#calls.options.audit.follow(() => this.#request, toAuditRule(method, role))
+    try {
+      checkRule(this.identity, toRule(role))
+    } catch (error) {
+      this.fail(error)
       throw error
     }
+  }
+
+  /** Returns the result of `reserveCall`. */
+  #start(method: RpcRule, role: Role | null, request: never, size: JsonSize): (() => void) | null {
+    const rule = toAuditRule(method, role)
+    const shown = (rule && method.audit?.(request)) ?? {}
+    this.#trail.start(rule && { ...rule, fields: Object.keys(shown) }, () => shown)
+    return reserveCall(this.#calls.options.backlog, this.#peer, estimateInputBytes(size), false)
   }
 }
 

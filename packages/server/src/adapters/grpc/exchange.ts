@@ -4,7 +4,7 @@
 import type { IncomingHttpHeaders, OutgoingHttpHeaders, ServerHttp2Stream } from 'node:http2'
 import type { Backlog, Holder } from '../../overload/backlog.ts'
 import { partLength } from '../../overload/parts.ts'
-import { RpcError } from './calls.ts'
+import { RpcError, type RpcPeer } from './calls.ts'
 
 const headBytes = 5
 
@@ -39,6 +39,7 @@ export class Exchange implements Holder {
   readonly #uploads: Set<Exchange>
   readonly #backlog: Backlog
   readonly #cleanups: (() => void)[] = []
+  #closeListeners: (() => void)[] = []
   #ownBytes = callBytes
   #chunks: Buffer[] = []
   #chunkBytes = 0
@@ -75,10 +76,23 @@ export class Exchange implements Holder {
     return this.#connection.client
   }
 
-  /** From now on, only the messages of this call count in the backlog. The quota of streams limits such calls. */
+  /** Memory of the call, apart from its messages. */
+  get ownBytes(): number {
+    return this.#ownBytes
+  }
+
+  /** From now on, only the messages of this call count here, because it has reserved `ownBytes`. */
   exempt(): void {
     this.#ownBytes = 0
     this.#account()
+  }
+
+  /** Calls the listener when `isOpen` ends: once the call has its status, even if that is unread. */
+  onClose(listener: () => void): () => void {
+    this.#closeListeners.push(listener)
+    return () => {
+      this.#closeListeners = this.#closeListeners.filter((each) => each !== listener)
+    }
   }
 
   /** Counts further bytes in the backlog, until the call sends its response. */
@@ -232,10 +246,11 @@ export class Exchange implements Holder {
     const stream = this.#stream
     if (!this.isOpen) return
     this.#trailers = trailers
+    this.#notifyClosed()
     this.#endUpload()
     this.#chunks = []
     this.#chunkBytes = 0
-    // A call that has left the quota of streams stays until its client has read the end.
+    // A call that has given back its reservation stays until its client has read the end.
     this.#ownBytes ||= callBytes
     this.#keepUnsent(stream.writableLength + (last?.length ?? 1))
     if (this.isOver) return
@@ -267,7 +282,41 @@ export class Exchange implements Holder {
     this.#backlog.delete(this)
     this.#wake?.()
     this.#written?.()
+    this.#notifyClosed()
     for (const cleanUp of this.#cleanups.splice(0)) cleanUp()
+  }
+
+  #notifyClosed(): void {
+    for (const listener of this.#closeListeners.splice(0)) listener()
+  }
+}
+
+/** The client of an exchange, as its call sees it. */
+export class ExchangePeer implements RpcPeer {
+  readonly client: Exchange
+
+  constructor(exchange: Exchange) {
+    this.client = exchange
+  }
+
+  get bytes(): number {
+    return this.client.ownBytes
+  }
+
+  get isClosed(): boolean {
+    return !this.client.isOpen
+  }
+
+  onClose(listener: () => void): () => void {
+    return this.client.onClose(listener)
+  }
+
+  disconnect(): void {
+    this.client.disconnect()
+  }
+
+  noteHold(): void {
+    this.client.exempt()
   }
 }
 

@@ -8,15 +8,15 @@ import { constants, createServer, type IncomingHttpHeaders, type ServerHttp2Sess
 import type { Socket } from 'node:net'
 import { TransientMap } from '@quorate/client/base'
 import { type Admission, anonymous, readToken } from '../../access/admission.ts'
-import { checkRule } from '../../access/rules.ts'
 import type { Backlog } from '../../overload/backlog.ts'
 import type { Backpressure } from '../../overload/backpressure.ts'
 import { nameAdmitted } from '../../overload/clients.ts'
 import type { FairScheduler, Stage } from '../../overload/fair-scheduler.ts'
+import type { JsonSize } from '../../overload/json-values.ts'
 import type { Log } from '../../overload/log-limits.ts'
 import { cutHttp2Frames, PacedSocket } from '../../overload/paced-socket.ts'
-import { type OpenCall, type RpcCalls, RpcError, type RpcInterface, type RpcMethod } from './calls.ts'
-import { Exchange } from './exchange.ts'
+import { OpenCall, type RpcCalls, RpcError, type RpcInterface, type RpcMethod } from './calls.ts'
+import { Exchange, ExchangePeer } from './exchange.ts'
 
 export interface GrpcOptions {
   readonly calls: RpcCalls
@@ -129,9 +129,17 @@ export class GrpcServer {
 
   async #run(connection: Connection, exchange: Exchange, headers: IncomingHttpHeaders, served: RpcInterface) {
     if (exchange.isOver) return
-    const { scheduler, backpressure } = this.#options
     const [method, call] = await this.#admit(connection, exchange, headers, served)
-    exchange.onEnd(call.end)
+    try {
+      await this.#serveCall(exchange, method, call, served)
+    } catch (error) {
+      call.fail(error)
+      throw error
+    }
+  }
+
+  async #serveCall(exchange: Exchange, method: RpcMethod, call: OpenCall, served: RpcInterface) {
+    const { scheduler, backpressure } = this.#options
     const bytesMax = method.requestBytesMax ?? served.requestBytesMax()
     const decode = (bytes: Buffer): never => {
       try {
@@ -149,7 +157,10 @@ export class GrpcServer {
           if (!exchange.isOpen) throw new RpcError('cancelled', 'The call has ended')
           return run()
         })
-      const result = await step('handle', () => method.respond(decode(bytes), call))
+      const result = await step('handle', () => {
+        const request = decode(bytes)
+        return call.respond(method, request, measureRequest(bytes, request))
+      })
       if (typeof result !== 'function') return step('encode', () => exchange.finish(method.encode(result)))
       return backpressure.respond(exchange, {
         requestBytes: bytes.length,
@@ -168,16 +179,8 @@ export class GrpcServer {
       for (let bytes = await exchange.read(bytesMax); bytes !== null; bytes = await exchange.read(bytesMax))
         yield await scheduler.call(exchange, 'begin', () => decode(bytes))
     }
-    const responses = method.stream(requests(), call)[Symbol.asyncIterator]()
-    try {
-      for (;;) {
-        const { done, value } = await scheduler.call(exchange, 'begin', () => responses.next())
-        if (done || !exchange.isOpen) return exchange.finish(null)
-        await scheduler.call(exchange, 'encode', () => exchange.write(method.encode(value)))
-      }
-    } finally {
-      await responses.return?.()
-    }
+    await call.stream(method, requests(), noSize, (response) => exchange.write(method.encode(response)))
+    await exchange.finish(null)
   }
 
   async #admit(
@@ -193,25 +196,22 @@ export class GrpcServer {
     checkConnection(socket)
     const method = served.find(path, headers)
     const request = { from: address, method: 'gRPC', url: path }
-    if (method.isPublic) {
+    const peer = new ExchangePeer(exchange)
+    if (method.role === null) {
       connection.rejections -= 1
-      return [method, calls.begin({ ...request, identity: anonymous })]
+      return [method, new OpenCall(calls, method, { ...request, identity: anonymous }, peer)]
     }
     // python-etcd3 sends its token twice, and Node.js joins both with a comma and a space.
     const token = readToken(`${headers['token'] ?? headers.authorization ?? ''}`.split(', ')[0])
     const { identity, watch } = await admission.admit(socket, token, true)
-    checkRule(identity, { role: 'reader', prefixes: 'scoped' })
-    const call = calls.begin({ ...request, identity }, () => exchange.exempt())
-    const cutOff = (error: Error): void => {
+    const cutOff = (error: Error): void =>
       exchange.fail(served.explain(error, headers) ?? new RpcError('unauthenticated', error.message))
-      call.end()
-    }
     if (watch !== undefined) exchange.onEnd(watch(cutOff))
     connection.rejections = 0
     connection.paced.client = nameAdmitted(identity, address)
     if (!connection.isKnown && !session.destroyed) session.settings({ maxConcurrentStreams: callsMax.known })
     connection.isKnown = true
-    return [method, call]
+    return [method, new OpenCall(calls, method, { ...request, identity }, peer)]
   }
 
   /**
@@ -231,6 +231,19 @@ export class GrpcServer {
     for (const { isKnown, openedMs, socket } of this.#connections)
       if (!isKnown && openedMs < beforeMs) socket.destroy()
   }
+}
+
+const noSize: JsonSize = { bytes: 0, values: 0 }
+
+/** Counting the values of a shorter request costs more than it could save. */
+const shortRequestBytes = 256
+
+const measureRequest = ({ length }: Buffer, decoded: unknown): JsonSize =>
+  length < shortRequestBytes ? noSize : { bytes: length, values: countValues(decoded) }
+
+function countValues(value: unknown): number {
+  if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return 1
+  return Object.values(value).reduce((sum: number, each) => sum + countValues(each), 1)
 }
 
 /** Returns the total length of the byte arrays in a message. */

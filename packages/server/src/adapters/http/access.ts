@@ -12,8 +12,8 @@ import { Scope } from '../../access/prefixes.ts'
 import type { Role, Rule } from '../../access/rules.ts'
 import { checkRule } from '../../access/rules.ts'
 import type { UserSource } from '../../access/users.ts'
-import type { Audit, AuditedRequest } from '../../dispatch/audit.ts'
-import { findAuditRule, isAudited, pick, urlLengthMax } from '../../dispatch/audit.ts'
+import type { Audit, AuditedRequest, AuditRule, AuditTrail } from '../../dispatch/audit.ts'
+import { findAuditRule, pick, urlLengthMax } from '../../dispatch/audit.ts'
 import type { Target } from '../../dispatch/services.ts'
 import { RequestError } from '../../errors.ts'
 import type { Endpoint } from '../tls/endpoint.ts'
@@ -26,6 +26,8 @@ declare module 'fastify' {
     /** Missing if the route needs no token. */
     identity: Identity
     admitted: Admitted | undefined
+    /** True once the call has left the hooks of HTTP: see `dispatchedAudit`. */
+    isDispatched: boolean
   }
   interface FastifyContextConfig {
     /** Role that a route needs, or `null` if it needs no token. Default: `operator`. */
@@ -40,6 +42,8 @@ declare module 'fastify' {
     findUserSources?: () => readonly UserSource[]
     /** Missing if the route is hand-written. */
     target?: Target
+    /** Set for operations and methods of gRPC, which audit their calls. The hooks only audit the earlier rejections. */
+    dispatchedAudit?: AuditRule | null
   }
   interface RouteShorthandOptions {
     /**
@@ -128,31 +132,31 @@ export function enforcePrefixes(app: FastifyInstance): void {
 const listParameters = (rule: PrefixRule | undefined): [kind: string, parameter: string][] =>
   typeof rule === 'object' ? Object.entries(rule) : []
 
-/** Audits hand-written routes, and the requests for operations that fail before the dispatcher has them. */
+/** Audits hand-written routes, and other requests that fail before they are dispatched. */
 export function auditRoutes(app: FastifyInstance, audit: Audit): void {
-  const started = new WeakMap<FastifyRequest, (status: number) => void>()
+  const trails = new WeakMap<FastifyRequest, AuditTrail>()
+  app.decorateRequest('isDispatched', false)
   app.addHook('onRoute', (route) => {
-    const { role = 'operator', target } = route.config ?? {}
+    const { role = 'operator', dispatchedAudit } = route.config ?? {}
     const isChange = [route.method].flat().some((each) => each !== 'GET' && each !== 'HEAD')
-    const rule = target === undefined ? findAuditRule(role, isChange, route.audit) : target.audit
+    const rule = dispatchedAudit === undefined ? findAuditRule(role, isChange, route.audit) : dispatchedAudit
     if (rule === null) return
     // Requests without an identity are left out, because anybody could fill the log with them.
-    const isDue = ({ identity, isDispatched }: FastifyRequest): boolean =>
-      identity !== undefined && !isDispatched && isAudited(rule, identity)
-    route.preHandler = [route.preHandler ?? []].flat().concat((request, _, done) => {
-      if (target !== undefined || !isDue(request)) return done()
-      // Padding can push the name of what is changed out of the logged part of the URL.
-      const parsed = request.url.length > urlLengthMax && pick(request, ['params', 'query'])
-      started.set(
-        request,
-        audit.start(describeRequest(request), { ...parsed, body: pick(request.body, rule.fields) }),
-      )
-      done()
-    })
+    const findTrail = (request: FastifyRequest): AuditTrail | null => {
+      if (request.identity === undefined || request.isDispatched) return null
+      const trail = trails.get(request) ?? audit.follow(() => describeRequest(request), rule)
+      trails.set(request, trail)
+      return trail
+    }
+    if (dispatchedAudit === undefined)
+      route.preHandler = [route.preHandler ?? []].flat().concat((request, _, done) => {
+        // Padding can push the name of what is changed out of the logged part of the URL.
+        const parsed = request.url.length > urlLengthMax ? pick(request, ['params', 'query']) : undefined
+        findTrail(request)?.start(rule, () => request.body, parsed)
+        done()
+      })
     route.onSend = [route.onSend ?? []].flat().concat((request, { statusCode }, payload, done) => {
-      const finish = started.get(request)
-      if (finish !== undefined) finish(statusCode)
-      else if (isDue(request)) audit.reject(describeRequest(request), statusCode)
+      findTrail(request)?.end(statusCode)
       done(null, payload)
     })
   })

@@ -14,7 +14,6 @@ import { serializerCompiler, type ZodTypeProvider } from 'fastify-type-provider-
 import { type Admission, isAdmitted } from '../../access/admission.ts'
 import type { Dispatcher, DispatcherOptions } from '../../dispatch/dispatcher.ts'
 import { RequestError } from '../../errors.ts'
-import { Backlog } from '../../overload/backlog.ts'
 import { Backpressure } from '../../overload/backpressure.ts'
 import { bodyBytesMax } from '../../overload/limits.ts'
 import type { Log } from '../../overload/log-limits.ts'
@@ -36,7 +35,7 @@ import { Port } from './port.ts'
 import { readRequests } from './read-requests.ts'
 import type { Routes } from './schemas.ts'
 
-export interface AppOptions extends AccessOptions, Omit<DispatcherOptions, 'replica'> {
+export interface AppOptions extends AccessOptions, DispatcherOptions {
   readonly admission: Admission
   readonly rpc: RpcCalls
   /** The URLs of this node, which the application sets, and of all nodes. */
@@ -71,7 +70,7 @@ export interface AccessOptions extends EndpointOptions {
  * Opens the application of a node. It does not listen yet. When it closes, it first responds to all requests that wait.
  */
 export async function openApp(node: ServiceNode, options: AppOptions): Promise<HttpAdapter> {
-  const { admission, audit, failures, rpc, scheduler, status, title, log } = options
+  const { admission, audit, backlog, failures, rpc, scheduler, status, title, log } = options
   const { insecure = false, allowedHosts = [], unreadMs = 60_000 } = options
   const app = serverOf(node.nodeid, log).withTypeProvider<ZodTypeProvider>()
   const requestLog = failures.log
@@ -111,7 +110,6 @@ export async function openApp(node: ServiceNode, options: AppOptions): Promise<H
   markStale(app)
   readRequests(app)
   endLines(app)
-  const backlog = new Backlog()
   const backpressure = new Backpressure(backlog)
   const checkConnection = (socket: Socket): void => checkEncrypted(socket, endpoint)
   const shared = { admission, scheduler, backlog, backpressure, unreadMs, checkConnection }
@@ -129,7 +127,7 @@ export async function openApp(node: ServiceNode, options: AppOptions): Promise<H
     await app.register(async (own: Routes) => addOperationRoutes(own, dispatcher))
     addWebSocketRoute(app, { ...shared, dispatcher, failures, names, observe, closing: closing.signal })
     pageRoutes(app)
-    await addHandWrittenRoutes(app, dispatcher, rpc)
+    await addHandWrittenRoutes(app, dispatcher, options)
     rejectMethods()
     // The last hook runs first: the routes close only after their last connection.
     app.addHook('onClose', () => port.close())

@@ -12,7 +12,6 @@ import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { counter, patientLimits } from '../../counter.test-support.ts'
 import type { RouteHost, Routes } from '../../http.ts'
 import { type OpenNode, openNode } from '../../node/node.ts'
-import { backlogBytesMax } from '../../overload/backlog.ts'
 import { turnMs } from '../../overload/fair-scheduler.ts'
 import { partLength } from '../../overload/parts.ts'
 import { defineService } from '../../service/define-service.ts'
@@ -26,6 +25,7 @@ let port: number
 let running = 0
 let eventLoopTurns = 0
 let costlyReads = 0
+const backlogBytesMax = 32 * 1024 * 1024
 /** Longer than the buffers of a connection. */
 const longBytes = backlogBytesMax / 4
 
@@ -53,7 +53,7 @@ const routes = (app: Routes, { node }: RouteHost<typeof counter>): void => {
 test.before(async () => {
   const transport = new MemoryNetwork({ nodes: [1] }).node(1)
   const options = { group: 'g', transport, voters: [1], insecure: true, log: null, limits: patientLimits }
-  node = await openNode(defineService({ machine: counter, routes }), options)
+  node = await openNode(defineService({ machine: counter, routes }), { ...options, backlogBytesMax })
   port = Number(new URL(await node.listen(0)).port)
 })
 test.after(async () => {

@@ -56,7 +56,11 @@ export function boundClients(
 ): void {
   const { server } = app
   addGauges(metrics, 'quorate_', {
-    backlog_bytes: ['Unread requests and responses that this node keeps', () => backlog.bytes],
+    backlog_bytes: [
+      'Memory that this node keeps for waits, streams, large inputs and unread responses',
+      () => backlog.bytes,
+    ],
+    backlog_limit_bytes: ['Limit of that memory, which follows from the heap', () => backlog.bytesMax],
   })
   server.on('connection', (socket: Socket) => {
     connections.set(socket, new Connection(socket, scheduler, backlog))

@@ -2,7 +2,8 @@
 
 import type { Machine } from '@quorate/core'
 import type { FastifyReply } from 'fastify'
-import type { Dispatcher } from '../../dispatch/dispatcher.ts'
+import { countOldState } from '../../dispatch/call-memory.ts'
+import type { Dispatcher, DispatcherOptions } from '../../dispatch/dispatcher.ts'
 import type { Instance } from '../../dispatch/services.ts'
 import type { Call } from '../../service/call.ts'
 import type { ServiceNode } from '../../service/service-node.ts'
@@ -32,20 +33,26 @@ export interface RouteHost<M extends Machine = Machine, Context = unknown> {
    * `statuses`. The input of each command must follow from the request alone.
    */
   run<Result>(reply: FastifyReply, code: (call: Call<M, Context>) => Result): Promise<Awaited<Result>>
+  /**
+   * Call this if a long response keeps the current state until it is sent. What later commands replace then counts against
+   * the node's memory for calls, and the client may be disconnected.
+   */
+  keepState(reply: FastifyReply): void
 }
 
 export async function addHandWrittenRoutes(
   app: Routes,
   dispatcher: Dispatcher,
-  rpc: RpcCalls,
+  { rpc, backlog, replica }: DispatcherOptions & Pick<RouteHost, 'rpc'>,
 ): Promise<void> {
+  const keepState: RouteHost['keepState'] = (reply) => countOldState(backlog, replica, new HttpPeer(reply))
   for (const { instances } of dispatcher.services) {
     const instance = instances[0] as Instance
     const { version, node, context } = instance
     const run: RouteHost['run'] = (reply, code) =>
       dispatcher.runCode(instance, readCall(new HttpPeer(reply), reply.request), code)
     await app.register(async (own: Routes) => {
-      await version.routes?.(own, { node, context, rpc, run })
+      await version.routes?.(own, { node, context, rpc, run, keepState })
     })
   }
 }

@@ -11,13 +11,6 @@ import { HttpPeer, readCall } from './requests.ts'
 import type { Routes } from './schemas.ts'
 import { hold, stale } from './schemas.ts'
 
-declare module 'fastify' {
-  interface FastifyRequest {
-    /** True once the dispatcher has the call, and audits it. */
-    isDispatched: boolean
-  }
-}
-
 /** These headers stop proxies from buffering a stream: nginx would delay events for minutes. */
 const streamHeaders = {
   'content-type': 'text/event-stream',
@@ -27,7 +20,6 @@ const streamHeaders = {
 
 export function addOperationRoutes(app: Routes, dispatcher: Dispatcher): void {
   addJsonParser(app, typedJson)
-  app.decorateRequest('isDispatched', false)
   for (const target of dispatcher.targets.values()) {
     const { kind, survivesCredential } = target.newest
     const isSafe = kind !== 'commands'
@@ -39,7 +31,14 @@ export function addOperationRoutes(app: Routes, dispatcher: Dispatcher): void {
         url: target.path,
         bodyLimit: target.inputBytesMax,
         schema: { querystring },
-        config: { ...target.rule, target, isSafe, survivesCredential, findUserSources },
+        config: {
+          ...target.rule,
+          target,
+          dispatchedAudit: target.audit,
+          isSafe,
+          survivesCredential,
+          findUserSources,
+        },
         handler: (_, reply) => respond(dispatcher, target, reply),
       })
   }

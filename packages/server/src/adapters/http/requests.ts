@@ -4,16 +4,18 @@ import type { Identity } from '@quorate/client'
 import type { Codec } from '@quorate/client/base'
 import { plainJson, typedJson } from '@quorate/client/base'
 import type { FastifyReply, FastifyRequest } from 'fastify'
-import { anonymous } from '../../access/admission.ts'
+import { anonymous, findAddress } from '../../access/admission.ts'
 import type { CallRequest, Peer } from '../../dispatch/dispatcher.ts'
 import type { Requester } from '../../overload/fair-scheduler.ts'
-import { describeRequest } from './access.ts'
 import { findClient } from './bound-clients.ts'
 import { readIdempotency } from './idempotency.ts'
 
 /** The type of a request's body also decides the format of the response. */
 const chooseCodec = (type: string | undefined): Codec =>
   type?.startsWith(typedJson.mediaType) ? typedJson : plainJson
+
+/** Memory of a connection with an open request, and that of a header's name or value, apart from its content. */
+const bytesOf = { request: 14 * 1024, header: 40 }
 
 export class HttpPeer implements Peer {
   readonly identity: Identity
@@ -30,7 +32,15 @@ export class HttpPeer implements Peer {
   }
 
   get address(): string {
-    return describeRequest(this.#reply.request).from
+    return findAddress(this.#reply.request.socket)
+  }
+
+  get bytes(): number {
+    const { url, raw } = this.#reply.request
+    return raw.rawHeaders.reduce(
+      (sum, { length }) => sum + bytesOf.header + length,
+      bytesOf.request + url.length,
+    )
   }
 
   /** This follows the response: the request itself is closed as soon as it has been read. */
@@ -43,6 +53,10 @@ export class HttpPeer implements Peer {
     raw.once('close', listener)
     return () => void raw.off('close', listener)
   }
+
+  disconnect(): void {
+    this.#reply.raw.destroy()
+  }
 }
 
 /** @throws {RequestError} `bad-request` */
@@ -52,7 +66,10 @@ export function readCall(peer: Peer, { headers, query, body, jsonSize }: Fastify
     peer,
     codec: chooseCodec(headers['content-type']),
     body,
-    bodySize: jsonSize ?? { bytes: typeof body === 'string' ? Buffer.byteLength(body) : 0, values: 0 },
+    bodySize: jsonSize ?? {
+      bytes: typeof body === 'string' || Buffer.isBuffer(body) ? body.length : 0,
+      values: 0,
+    },
     isStale: stale === true,
     holdMs,
     idempotency: readIdempotency(headers),

@@ -62,10 +62,10 @@ export class WebSocketCall implements Peer, PartSource {
   identity: Identity = anonymous
   credential: string | null = null
   readonly client: CallHolder
+  readonly bytes: number
   readonly #connection: WebSocketConnection
   readonly #id: number
   readonly #bodySize: JsonSize
-  readonly #bytes: number
   readonly #startMs = performance.now()
   #listeners: (() => void)[] = []
   /** `null` once the call no longer counts as running. */
@@ -85,7 +85,7 @@ export class WebSocketCall implements Peer, PartSource {
     this.#connection = connection
     this.#id = id
     this.#bodySize = bodySize
-    this.#bytes = bytes
+    this.bytes = bytes
     this.#stopRunning = connection.countRunning(connection.client, bytes)
   }
 
@@ -172,7 +172,7 @@ export class WebSocketCall implements Peer, PartSource {
     if (client === this.client.client) return
     this.client.client = client
     this.#leaveRunning()
-    this.#stopRunning = this.#connection.countRunning(client, this.#bytes)
+    this.#stopRunning = this.#connection.countRunning(client, this.bytes)
   }
 
   async #dispatch(target: Target, admitted: Admitted | null, options: unknown, body: string): Promise<void> {
@@ -199,7 +199,8 @@ export class WebSocketCall implements Peer, PartSource {
     const bodySize = this.#bodySize
     const codec = typed ? typedJson : plainJson
     const idempotency = toIdempotency(options)
-    if (holdMs > 0) this.#startWaiting()
+    // A call that waits for news must not keep the connection from reading the call that brings them.
+    if (holdMs > 0) this.#leaveRunning()
     return {
       peer: this,
       codec,
@@ -210,14 +211,6 @@ export class WebSocketCall implements Peer, PartSource {
       idempotency,
       position,
     }
-  }
-
-  /** Calls that wait for news must not keep the connection from reading the call that brings them. */
-  #startWaiting(): void {
-    const waiting = this.#connection.budget.waitingOf(this.identity.name)
-    this.#leaveRunning()
-    this.#listeners.push(() => waiting.delete(this.client))
-    waiting.set(this.client, this.#bytes)
   }
 
   #leaveRunning(): void {
@@ -261,7 +254,7 @@ export class WebSocketCall implements Peer, PartSource {
     stream.on('error', (error) => options.failures.log.error(error))
     this.#listeners.push(() => this.#observe())
     outbox.send(formatMessage(['stream', this.#id]))
-    this.#startWaiting()
+    this.#leaveRunning()
   }
 
   /** Returns the last message of the response. */

@@ -1,0 +1,181 @@
+// A key can be written with an operation (over HTTP or a WebSocket), with `/keys`, with gRPC and with etcd's gateway. All
+// these ways must have the same roles, limits and audit. The sweep takes its calls from the OpenAPI document and from
+// etcd's protocol, and learns from the log which of them write.
+
+import { MemoryNetwork } from '@quorate/core'
+import { type OpenNode, openNode } from '@quorate/server'
+import { CommandWindow } from '@quorate/server/internal'
+import { suite } from 'uvu'
+import { equal, is, match, ok } from 'uvu/assert'
+import { formatTarget, type Parts, readRoutes, sampleOf } from '../../../../test/support/openapi.ts'
+import { listEtcdTargets } from '../../../../test/support/overload/etcd-targets.ts'
+import { isOperation, RawSocket } from '../../../../test/support/raw-socket.ts'
+import { RecordingLog } from '../../../../test/support/recording-log.ts'
+import { GrpcClient } from '../etcd/client.test-support.ts'
+import { storeService } from './service.ts'
+
+interface Way {
+  readonly name: string
+  /** Returns the first response as a string. `value` is that of the key, if the call has one. */
+  send(token: string, value: string): Promise<string>
+}
+
+const test = suite('the ways to write a key')
+const log = new RecordingLog()
+const ways: Way[] = []
+let node: OpenNode<typeof storeService.machine>
+let url: string
+
+/** The clients whose commands have passed a window. */
+const windowed: string[] = []
+const { run } = CommandWindow.prototype
+CommandWindow.prototype.run = function (this: CommandWindow, sender, submit) {
+  windowed.push(sender.identity.name)
+  return run.call(this, sender, submit) as never
+}
+
+/** Makes each method write if it can, and respond immediately. Each ignores the fields of the others. */
+const etcdRequest = (value: string) => ({
+  ...{ key: btoa('key'), value: btoa(value), ID: 9, TTL: 60, revision: 1, name: btoa('leaders'), lease: 8 },
+  ...{ action: 'DEACTIVATE', alarm: 'NOSPACE', leader: { key: btoa('key') } },
+  create_request: { key: btoa('key') },
+  success: [{ request_put: { key: btoa('key'), value: btoa(value) } }],
+})
+
+async function sendHttp(method: string, path: string, token: string, body: string | null): Promise<string> {
+  const type = body === null ? {} : { 'content-type': 'application/json' }
+  const response = await fetch(url + path, {
+    method,
+    body,
+    headers: { authorization: `Bearer ${token}`, ...type },
+  })
+  const reader = (response.body as ReadableStream<Uint8Array>).getReader()
+  const { value = [] } = await reader.read()
+  await reader.cancel()
+  return `${Buffer.from(value)}`
+}
+
+async function* listWays(): AsyncIterable<Way> {
+  for (const route of await readRoutes(url)) {
+    const { method, template, schema, isBodyText } = route
+    if (!/^\/(keys|\w+\/store)\//.test(template) || method === 'HEAD') continue
+    const parts = sampleOf(schema, '', 'key') as Parts
+    const format = (value: string): string | null => {
+      if (parts.body === undefined) return null
+      return isBodyText ? value : JSON.stringify(parts.body, (name, old) => (name === 'value' ? value : old))
+    }
+    const path = formatTarget(template, parts)
+    yield {
+      name: `${method} ${template}`,
+      send: (token, value) => sendHttp(method, path, token, format(value)),
+    }
+    if (!isOperation(route)) continue
+    yield {
+      name: `WebSocket ${template}`,
+      async send(token, value) {
+        using socket = await RawSocket.open(url)
+        return (await socket.call(template, { token, body: format(value) ?? '' }))[1]
+      },
+    }
+  }
+  for (const { title, gatewayPath } of listEtcdTargets()) {
+    yield {
+      name: `gateway ${title}`,
+      send: (token, value) => sendHttp('POST', gatewayPath, token, JSON.stringify(etcdRequest(value))),
+    }
+    yield {
+      name: `gRPC ${title}`,
+      async send(token, value) {
+        using client = new GrpcClient(url, { token })
+        return JSON.stringify(await client.ask(title, etcdRequest(value)))
+      },
+    }
+  }
+}
+
+test.before(async () => {
+  node = await openNode(storeService, {
+    group: 'ways',
+    transport: new MemoryNetwork({ nodes: [1] }).node(1),
+    voters: [1],
+    limits: { deadlineMs: 60_000 },
+    backlogBytesMax: 2_000_000,
+    log: log.logger,
+  })
+  await node.replica.ready()
+  url = await node.listen(0)
+  await node.service.identities.addToken('operator', 'operator', { role: 'operator' })
+  for await (const way of listWays()) ways.push(way)
+})
+test.after(() => node.close())
+
+/** Returns a new token, which is also its name. The audit omits the rejections of an identity that has had many. */
+async function createToken(role: 'reader' | 'client' | 'fencer', place: number): Promise<string> {
+  await node.service.identities.addToken(`${role}${place}`, `${role}${place}`, { role })
+  return `${role}${place}`
+}
+
+/** Returns what a call has caused. */
+async function observe(way: Way, token: string, value = 'short') {
+  const { history } = node.replica
+  const before = history.last
+  windowed.length = 0
+  log.takeOutcomes()
+  const response = await way.send(token, value)
+  const records = [...history.since(before)].flatMap(({ records }) => records)
+  const commands = records.filter(({ kind }) => kind === 'command')
+  return { response, commands, windowed: [...windowed], audit: log.takeOutcomes() }
+}
+
+const denied = /forbidden|permission denied/
+
+test('each call that writes checks the role, waits in the window, and is audited if it needs an operator', async () => {
+  const reached = new Set<string>()
+  for (const [place, way] of ways.entries()) {
+    await sendHttp('PUT', '/keys/leaders/first', 'operator', 'leads')
+    const { commands, windowed, audit } = await observe(way, 'operator')
+    if (commands.length === 0) continue
+    for (const { name } of commands) reached.add(name)
+    // The window exists so that renewals overtake other commands.
+    const queued = commands.filter(({ name }) => name !== 'keepAlive')
+    const operators = queued.map(() => 'operator')
+    equal([way.name, windowed, queued.map(({ caller }) => caller)], [way.name, operators, operators])
+
+    const byClient = await observe(way, await createToken('client', place))
+    const needsOperator = denied.test(byClient.response)
+    equal([way.name, byClient.commands.length > 0], [way.name, !needsOperator])
+    equal(
+      [way.name, audit[0], audit.length],
+      needsOperator ? [way.name, 'start', 2] : [way.name, undefined, 0],
+    )
+    for (const role of ['reader', 'fencer'] as const) {
+      const { response, commands, audit } = await observe(way, await createToken(role, place))
+      match(response, denied, `${way.name} by a ${role}: ${response}`)
+      equal([way.name, role, commands], [way.name, role, []])
+      // A fencer may not even list the alarms, so the node never learns that it wants to change one.
+      const isAudited = needsOperator && !(role === 'fencer' && way.name.endsWith('/Alarm'))
+      equal([way.name, role, audit], [way.name, role, isAudited ? [403] : []])
+    }
+  }
+  // Only the settings submit `configure`.
+  const { configure: _, ...reducers } = storeService.machine.definition.reducers
+  equal([...reached].sort(), Object.keys(reducers).sort())
+})
+
+test('a client whose streams have used up its memory can write short values in each way, and long ones in none', async () => {
+  using socket = await RawSocket.open(url)
+  const call = { token: 'operator', body: '{"prefix":"none"}' }
+  let streams = 0
+  while (streams < 500 && (await socket.begin('/watches/store/changes', call)).isStream) streams += 1
+  ok(streams > 50 && streams < 500, `${streams} streams`)
+  const puts = ways.filter(({ name }) => /^PUT |\/(put|putAll|Put|Txn)$/.test(name))
+  is(puts.length, 9)
+  for (const way of puts) {
+    is((await observe(way, 'operator')).commands.length, 1, way.name)
+    const { response, commands } = await observe(way, 'operator', 'x'.repeat(20_000))
+    match(response, /overloaded|too many requests/, `${way.name}: ${response}`)
+    equal(commands, [])
+  }
+})
+
+test.run()
