@@ -8,6 +8,7 @@
 import { getHeapStatistics } from 'node:v8'
 import { TransientMap } from '@quorate/client/base'
 import { QuorateError } from '@quorate/core'
+import { type ClientKind, findKind } from './clients.ts'
 import { isUserClient } from './fair-scheduler.ts'
 
 /** An eighth of the heap. docs/core/memory.md says what the rest is for. */
@@ -61,7 +62,8 @@ export class Backlog {
   /** The holders of each response. Thousands of long polls may share one response, which counts only once. */
   readonly #shared = new Map<Buffer, { holders: number; readonly bytes: number }>()
   readonly #reservedByClient = new Map<string, number>()
-  readonly #reserved = { all: 0, users: 0 }
+  readonly #reservedByKind: Record<ClientKind, number> = { identities: 0, users: 0, strangers: 0 }
+  #reservedBytes = 0
   #heldBytes = 0
 
   constructor(bytesMax = defaultBytesMax) {
@@ -69,7 +71,7 @@ export class Backlog {
   }
 
   get bytes(): number {
-    return this.#heldBytes + this.#reserved.all
+    return this.#heldBytes + this.#reservedBytes
   }
 
   /** The bytes of all holders. */
@@ -79,19 +81,19 @@ export class Backlog {
 
   /** The limit of `heldBytes`: what the reservations leave. */
   get heldBytesMax(): number {
-    return this.bytesMax - Math.min(this.#reserved.all, reservableShare * this.bytesMax)
+    return this.bytesMax - Math.min(this.#reservedBytes, reservableShare * this.bytesMax)
   }
 
   /**
    * Counts bytes until the returned function is called. A client may reserve as much as is still free, so it always
-   * leaves room for others. This also holds for all users together.
+   * leaves room for others. This also holds for all users together, and for all strangers.
    *
    * @throws {QuorateError} `Overloaded`
    */
   reserve(client: string, bytes: number): () => void {
-    const { all, users } = this.#reserved
-    const used = (this.#reservedByClient.get(client) ?? 0) + (isUserClient(client) ? users : 0)
-    if (used >= reservableShare * this.bytesMax - all)
+    const kind = findKind(client)
+    const used = (this.#reservedByClient.get(client) ?? 0) + (kind === 'identities' ? 0 : this.#reservedByKind[kind])
+    if (used >= reservableShare * this.bytesMax - this.#reservedBytes)
       throw new QuorateError(
         'Overloaded',
         'This node has no memory left for further streams, waits and large inputs of this client. Try again, or ask another node',
@@ -139,8 +141,8 @@ export class Backlog {
     const own = (this.#reservedByClient.get(client) ?? 0) + bytes
     if (own === 0) this.#reservedByClient.delete(client)
     else this.#reservedByClient.set(client, own)
-    this.#reserved.all += bytes
-    if (isUserClient(client)) this.#reserved.users += bytes
+    this.#reservedBytes += bytes
+    this.#reservedByKind[findKind(client)] += bytes
   }
 
   /** Lets a response of any length be sent, but only one at a time: two of them exceed the limit. */

@@ -100,7 +100,10 @@ export class CommandWindow {
    * @param submit receives the option `onApplied` for its command
    * @throws the errors of `enter`, in which case `submit` was not called
    */
-  async run<Result>(sender: Sender, submit: (onApplied: (costMs: number) => void) => Promise<Result>): Promise<Result> {
+  async run<Result>(
+    sender: Sender,
+    submit: (onApplied: (costMs: number) => void) => Promise<Result>,
+  ): Promise<Result> {
     const turn = this.enter(sender)
     if (turn !== null) await turn
     try {

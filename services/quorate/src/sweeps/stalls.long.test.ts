@@ -30,6 +30,8 @@ interface Case {
   /** The change that follows the last call. Default: `change`. */
   readonly finish?: Change
   readonly heapMib?: number
+  /** True if the node may reject the calls, because it has no room for such a response. */
+  readonly isTooLarge?: true
 }
 
 const rewriteNotes: Change = (node, round) =>
@@ -87,7 +89,10 @@ const readTag: Change = async (node) => {
 const proclaimOften: Change = async (node) => {
   using socket = await node.openWebSocket()
   const send = (_: unknown, value: number) =>
-    socket.call('/commands/locks/proclaim', { token: 'bob', body: JSON.stringify({ ...holder, value: `${value}` }) })
+    socket.call('/commands/locks/proclaim', {
+      token: 'bob',
+      body: JSON.stringify({ ...holder, value: `${value}` }),
+    })
   for (const [status, body] of await Promise.all(Array.from({ length: 2_000 }, send))) is(status, 200, body)
 }
 
@@ -171,7 +176,14 @@ const cases: readonly Case[] = [
   },
   { kind: 'Watch/Watch', remark: 'large values', input: fragments, change: putLargeValue },
   { kind: 'KV/Range', input: prefix, change: putMediumValues, count: 200 },
-  { kind: 'KV/Txn', input: { success: readOften }, change: putLargeValue, count: 16, rounds: 0 },
+  {
+    kind: 'KV/Txn',
+    input: { success: readOften },
+    change: putLargeValue,
+    count: 16,
+    rounds: 0,
+    isTooLarge: true,
+  },
   {
     kind: 'KV/Txn',
     remark: 'a put',
@@ -268,7 +280,8 @@ async function play(node: StalledNode, each: Case): Promise<void> {
   await node.untilIdle()
 
   const { outcomes } = node.calls
-  const unexpected = [...outcomes].filter(([outcome]) => ![...admitted, ...limited].includes(outcome))
+  const expected = [...admitted, ...limited, ...(each.isTooLarge ? ['400', 'grpc 3'] : [])]
+  const unexpected = [...outcomes].filter(([outcome]) => !expected.includes(outcome))
   equal(unexpected, [], 'The calls of this case are not valid')
   // Buffers are outside of the heap, so they would not abort the node.
   const withCallsMib = Math.max(afterRoundsMib, await node.ask('memory'))

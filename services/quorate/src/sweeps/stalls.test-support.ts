@@ -93,7 +93,10 @@ export class StalledNode implements AsyncDisposable {
 
   /** Without pongs, the node sends only short messages and the first parts. */
   openWebSocket(): Promise<RawSocket> {
-    return RawSocket.open('http://localhost', { createConnection: () => connect(this.#path), autoPong: false })
+    return RawSocket.open('http://localhost', {
+      createConnection: () => connect(this.#path),
+      autoPong: false,
+    })
   }
 
   async stallWebSocket({ path, body, token, holdMs }: Stalled, count: number): Promise<void> {

@@ -240,7 +240,8 @@ export class OpenCall implements RpcCall, Sender {
   submitCommand(name: string, input: unknown): Promise<unknown> {
     const { node } = this.#calls.served as RpcInterface
     // A call that has waited must be able to give up its place, also when its client has gone.
-    const sender = this.#signal === null ? this : { identity: this.identity, isClosed: false, onClose: () => () => {} }
+    const sender =
+      this.#signal === null ? this : { identity: this.identity, isClosed: false, onClose: () => () => {} }
     return this.#calls.options.window.run(sender, (onApplied) =>
       Reflect.get(node.submitWith({ caller: callerOf(this.identity), onApplied }), name)(input),
     )

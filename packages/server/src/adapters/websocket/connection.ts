@@ -14,12 +14,13 @@ import type { Admitted } from '../../access/admission.ts'
 import type { Target } from '../../dispatch/services.ts'
 import { RequestError } from '../../errors.ts'
 import type { Holder } from '../../overload/backlog.ts'
+import type { Budget } from '../../overload/budget.ts'
 import { nameAdmitted } from '../../overload/clients.ts'
 import { measureJson } from '../../overload/json-values.ts'
 import type { PacedSocket } from '../../overload/paced-socket.ts'
 import { denialOfForeignPage } from '../http/foreign-page.ts'
 import { WebSocketCall, type WebSocketOptions } from './call.ts'
-import { type CallBudget, estimateCallBytes } from './call-budget.ts'
+import { estimateCallBytes } from './call-budget.ts'
 import { Outbox } from './outbox.ts'
 
 interface Upgraded {
@@ -27,7 +28,7 @@ interface Upgraded {
   readonly socket: PacedSocket
   /** The request of the handshake. */
   readonly request: IncomingMessage
-  readonly budget: CallBudget
+  readonly budget: Budget
 }
 
 /** While short messages of this total length wait for the client, the node reads no more. */
@@ -52,7 +53,7 @@ const pong = formatMessage(['pong'])
 export class WebSocketConnection implements Holder {
   readonly options: WebSocketOptions
   readonly request: IncomingMessage
-  readonly budget: CallBudget
+  readonly budget: Budget
   readonly outbox: Outbox
   readonly #webSocket: WebSocket
   readonly #socket: PacedSocket
@@ -148,7 +149,7 @@ export class WebSocketConnection implements Holder {
 
   /** Counts a call as running, until the returned function is called. */
   countRunning(client: string, bytes: number): () => void {
-    const giveBack = this.budget.running.take(client, bytes)
+    const giveBack = this.budget.take(client, bytes)
     this.#running += 1
     return () => {
       giveBack()
@@ -180,7 +181,7 @@ export class WebSocketConnection implements Holder {
 
   /** Like a connection of HTTP, this one always has room for one call. */
   get #mayRead(): boolean {
-    const hasRoom = this.#running === 0 || this.budget.running.hasRoom(this.client)
+    const hasRoom = this.#running === 0 || this.budget.hasRoom(this.client)
     return hasRoom && this.outbox.length < unsentLengthMax && !this.#socket.destroyed
   }
 

@@ -14,7 +14,7 @@ import { releaseSocket } from '../http/bound-clients.ts'
 import { denialOfForeignOrigin } from '../http/foreign-page.ts'
 import { failures, type Routes } from '../http/schemas.ts'
 import type { WebSocketOptions } from './call.ts'
-import { CallBudget } from './call-budget.ts'
+import { createCallBudget } from './call-budget.ts'
 import { WebSocketConnection } from './connection.ts'
 
 /** The parser receives this many bytes in one step. They can be hundreds of frames. */
@@ -30,7 +30,7 @@ export function addWebSocketRoute(app: Routes, options: WebSocketOptions): void 
     maxFragments: 256,
   })
   const connections = new Set<WebSocketConnection>()
-  const budget = new CallBudget()
+  const budget = createCallBudget()
 
   const summary = 'Opens a WebSocket for calls. Without an upgrade, responds as a sign of life'
   app.get(
