@@ -92,7 +92,8 @@ export class Backlog {
    */
   reserve(client: string, bytes: number): () => void {
     const kind = findKind(client)
-    const used = (this.#reservedByClient.get(client) ?? 0) + (kind === 'identities' ? 0 : this.#reservedByKind[kind])
+    const used =
+      (this.#reservedByClient.get(client) ?? 0) + (kind === 'identities' ? 0 : this.#reservedByKind[kind])
     if (used >= reservableShare * this.bytesMax - this.#reservedBytes)
       throw new QuorateError(
         'Overloaded',
