@@ -60,10 +60,9 @@ export interface ServiceClient<Types extends Operations> {
   /** One function for each query that returns a page. It yields the items of all pages. */
   readonly list: Lists<Types['queries']>
   /**
-   * One function for each watch. For a table, it yields lists: first all rows, even if there are none, and then the changes
-   * of one or more whole commands. For another value, it yields
-   * the value and then each new one. After a lost connection, it continues at any node without a gap, and never goes
-   * back. Once it has started, it waits for a node without a timeout.
+   * One function for each watch. For rows of a table, it yields lists: first all rows, even if there are none, and then the
+   * changes of one or more whole commands. For another value, it yields the value and then newer ones. After a lost
+   * connection, it continues at any node, and never goes back. Once it has started, it waits for a node without a timeout.
    */
   readonly watch: Watches<Types['watches']>
   /**

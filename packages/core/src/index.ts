@@ -70,6 +70,7 @@ export {
   type TableIndexKeys,
   type TablePart,
   type TableRange,
+  type TableSelection,
 } from './machine/tables/table.ts'
 export type { IndexKey } from './machine/tables/table-indexes.ts'
 export type { Index } from './model/entry.ts'

@@ -21,7 +21,13 @@ export {
   type ServiceDefinition,
 } from './service/define-service.ts'
 export { addGauges } from './service/metrics.ts'
-export { type Feed, type Operation, type OperationBuilder, operationsOf } from './service/operation.ts'
+export {
+  type Feed,
+  type Operation,
+  type OperationBuilder,
+  operationsOf,
+  type Since,
+} from './service/operation.ts'
 export { type PageEntry, pageFields, pageOf } from './service/pages.ts'
 export type { FoundProblem } from './service/reports.ts'
 export { ServiceNode } from './service/service-node.ts'

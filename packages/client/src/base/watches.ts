@@ -1,6 +1,5 @@
-// Watches and events as their callers see them: whole commands, without a gap, across any number of connections.
+// Watches and events as their callers see them: whole commands, in order, across any number of connections.
 
-import { ServiceError } from './errors.ts'
 import { follow } from './event-stream.ts'
 import type { Nodes } from './nodes.ts'
 import type { Request } from './request.ts'
@@ -27,8 +26,8 @@ export interface StreamOptions {
 
 export interface WatchOptions<Input = unknown, Value = unknown> extends StreamOptions {
   /**
-   * Called if no node can continue the watch without a gap. The watch then yields the current state again. For a table,
-   * that list starts with the deletions that were missed, so a copy of the table becomes right even without this function.
+   * Called if the watch cannot continue from its position, or now selects other rows. It then yields the current state again.
+   * For rows, that list starts with the deletions that were missed, so a copy becomes right even without this function.
    */
   onStartOver?(): void
   /**
@@ -104,7 +103,7 @@ function toStream<Value>(
 
 async function* readEvents(source: Source, options: StreamOptions): AsyncGenerator<unknown, void> {
   let hasStarted = false
-  for await (const items of readItems(source, () => undefined, options, false)) {
+  for await (const items of readItems(source, () => undefined, options)) {
     if (items === null) continue
     // Only with its first position can the stream resume after a lost connection.
     if (!hasStarted) yield
@@ -121,17 +120,16 @@ async function* readWatch(
   const { onStartOver, resume } = options
   const values = new WatchValues()
   const nextInput = (): unknown => (values.last && resume ? resume(values.last.data) : input)
-  for (let hasStarted = false; ; values.isFirst = true)
-    try {
-      for await (const items of readItems(source, nextInput, options, hasStarted)) {
-        if (!hasStarted) yield
-        hasStarted = true
-        yield* values.add(items)
-      }
-    } catch (error) {
-      if (!values.canStartOver(error)) throw error
+  let hasStarted = false
+  for await (const items of readItems(source, nextInput, options)) {
+    if (!hasStarted) yield
+    hasStarted = true
+    if (items?.[0]?.name === 'start-over') {
+      values.isFirst = true
       onStartOver?.()
     }
+    yield* values.add(items?.filter(({ name }) => name !== 'start-over') ?? null)
+  }
 }
 
 /** Turns the items of a watch into its values. */
@@ -158,13 +156,6 @@ class WatchValues {
     return [changes]
   }
 
-  /** Returns whether no node has the entries after the position, or the position belongs to another log or version. */
-  canStartOver(error: unknown): boolean {
-    // Without a position to drop, the same request would fail again. A watch with a feed has none.
-    const hasPosition = !this.isFirst && this.last?.name !== 'item'
-    return hasPosition && error instanceof ServiceError && ['superseded', 'too-old'].includes(error.code)
-  }
-
   #addMissedDeletions(rows: readonly Change[]): readonly Change[] {
     for (const { key } of rows) this.#keys.delete(key)
     return [...Array.from(this.#keys, (key) => ({ key, after: undefined })), ...rows]
@@ -174,29 +165,21 @@ class WatchValues {
 /**
  * Yields `null` whenever a stream opens, and its items each time that they lead to a position. After a lost connection,
  * continues from the last position. The first items describe the current state.
- *
- * @param isPatient whether to wait without a limit for the first stream, too
  */
 async function* readItems(
   { nodes, codec, request }: Source,
   input: () => unknown,
   { signal = new AbortController().signal, onOpen }: StreamOptions,
-  isPatient: boolean,
 ): AsyncGenerator<readonly Item[] | null, void> {
   let position: string | undefined
   const items: Item[] = []
-  const options = isPatient ? { untilMs: Number.POSITIVE_INFINITY } : {}
-  for await (const { event, data, id, node } of follow(
-    nodes,
-    () => request(input(), position),
-    signal,
-    options,
-  )) {
+  for await (const { event, data, id, node } of follow(nodes, () => request(input(), position), signal)) {
     if (event === 'open') {
       items.length = 0
       onOpen?.(node.url)
       yield null
     } else if (event === 'position') position = id
+    else if (event === 'start-over') items.splice(0, items.length, { name: event, data })
     else if (event !== 'missed') items.push({ name: event, data: codec.decode(data) })
     // A watch with a feed has no positions, so each of its items stands alone.
     if (event === 'position' || event === 'item') yield items.splice(0)

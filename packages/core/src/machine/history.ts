@@ -4,6 +4,7 @@
 // Commands stay encoded until somebody reads them.
 
 import { setImmediate as turn } from 'node:timers/promises'
+import { getHeapStatistics } from 'node:v8'
 import { digestOf } from '../digest.ts'
 import type { Index } from '../model/entry.ts'
 import type { GroupId } from '../model/group.ts'
@@ -26,8 +27,11 @@ export interface HistoryLimits {
   readonly bytesMax: number
 }
 
-/** The default limits of `replica.history`. */
-export const defaultHistoryLimits: HistoryLimits = { entriesMax: 10_000, bytesMax: 64 * 1024 * 1024 }
+/** The default limits of `replica.history`: 10,000 entries, and 64 MiB or an eighth of the heap, whichever is less. */
+export const defaultHistoryLimits: HistoryLimits = {
+  entriesMax: 10_000,
+  bytesMax: Math.min(64 * 2 ** 20, Math.floor(getHeapStatistics().heap_size_limit / 8)),
+}
 
 /** One step of an applied entry, such as a command or a timer that fired. */
 export interface HistoryRecord {

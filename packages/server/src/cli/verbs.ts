@@ -71,8 +71,8 @@ export function addVerbs(cli: Command, service: Service, options: VerbOptions, i
         yield await (isCommand ? calls.submit(name, given, { idempotencyKey }) : calls.query(name, given))
       }),
     )
-  const onStartOver = (): void => io.problem('Changes were missed. The watch starts over')
-  addVerb('watch', 'print the current state and then each change, as lines of JSON', names('watches')).action(
+  const onStartOver = (): void => io.problem('The watch starts over with the current state')
+  addVerb('watch', 'print the current state and then its changes, as lines of JSON', names('watches')).action(
     (name, input, _, command) =>
       printEach(command, shell, (calls) => calls.watch(name, parseInput(input), { onStartOver })),
   )

@@ -31,7 +31,7 @@ const machine = defineMachine({
 const selections = {
   throws: secretBug,
   promises: async () => secretBug(),
-  iterates: ({ rows }: { rows: Pick<Table<number>, 'range'> }) => rows.range(),
+  iterates: ({ rows }: { rows: Pick<Table<number>, 'range'> }) => rows.range({ limit: 1 }) as unknown,
   checks: query(slowSchema, () => 0),
 }
 
@@ -53,7 +53,7 @@ const callAll = ({ submit, query, watch }: Connection<typeof service>) =>
     [watch.checks('a').next(), 'schema-failed'],
     [watch.throws().next(), 'query-failed'],
     [watch.promises().next(), 'query-async'],
-    [watch.iterates().next(), 'bad-result'],
+    [watch.iterates().next(), 'query-failed'],
   ] as const
 
 async function open(showsBugs: boolean) {

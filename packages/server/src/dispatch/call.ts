@@ -89,35 +89,36 @@ export class ReadCall implements QueryCall {
     })
   }
 
-  async until<T>(
-    select: (state: unknown) => T,
-    isDone: (value: T) => boolean,
-    topics?: readonly string[],
-  ): Promise<T> {
+  until<T>(select: (state: unknown) => T, isDone: (value: T) => boolean): Promise<T> {
     const { hold, node } = this
     if (hold === null) throw new TypeError('An operation that uses until needs the option waits: true')
     const timed = reportIfSlow(node, this.#name, select)
-    let value = timed(this.#state)
-    if (isDone(value) || hold.aborted) return value
-    let resume = (): void => {}
-    const wake = (): void => resume()
-    const ends = topics?.map((topic) => node.topics.subscribe(topic, wake)) ?? [
-      node.replica.subscribe((state) => state, wake),
-    ]
-    ends.push(node.defer(wake))
-    hold.addEventListener('abort', wake)
-    try {
-      do {
-        await new Promise<void>((resolve) => {
-          resume = resolve
-        })
-        value = timed(this.#state)
-      } while (!isDone(value) && !hold.aborted)
-      return value
-    } finally {
-      hold.removeEventListener('abort', wake)
-      for (const end of ends) end()
-    }
+    // Unlike a loop with `await`, callbacks run within the client's turn, and keep no old value alive.
+    return new Promise((resolve, reject) => {
+      const ends: (() => void)[] = []
+      const wake = (): void => {
+        if (ends.length === 0) return
+        for (const end of ends.splice(0)) end()
+        this.#scheduler.run(this.#peer.client, 'handle', lookAgain)
+      }
+      const sleep = (cancel: () => void): void => {
+        hold.addEventListener('abort', wake)
+        ends.push(cancel, node.defer(wake), () => hold.removeEventListener('abort', wake))
+      }
+      const look = (): void => {
+        try {
+          const value = timed(this.#state)
+          if (isDone(value) || hold.aborted) resolve(value)
+          else sleep(node.waits.track((state) => void isDone(timed(state)), wake).wait.cancel)
+        } catch (error) {
+          reject(error)
+        }
+      }
+      // Without a majority, the replica may be starting over with an empty state.
+      const lookAgain = (): void =>
+        hold.aborted || node.replica.status.primary ? look() : sleep(node.replica.on('primary', wake))
+      look()
+    })
   }
 
   /** After the switch to a later version, `node.state` is the initial state. No client may take it for the truth. */
@@ -131,6 +132,9 @@ type Retry = NonNullable<AnyOperation['retry']>
 
 /** For each node, settles when the retries that are due so far have their outcomes. */
 const lastRetries = new WeakMap<ServiceNode, Promise<unknown>>()
+
+/** Lets a waiting function depend on the whole state. */
+const readAll = (state: unknown): unknown => Object.keys(Object(state))
 
 const submitters: ProxyHandler<CommandCall> = {
   // `await` looks up `then` on any object.
@@ -235,12 +239,16 @@ export class CommandCall extends ReadCall implements Call {
     const { node, caller } = this
     const { name, input } = this.#checked as CheckedCall
     const hold = this.hold as AbortSignal
-    let triedState: unknown
-    // If `when` disagrees with the reducer, the same state must not cause attempts without end.
-    const isDue = (state: unknown): boolean =>
-      state !== triedState && checkSynchronous(name, when(state, input.parsed, caller))
+    const { history } = node.replica
+    let triedIndex = -1
+    const isDue = (state: unknown): boolean => {
+      if (!checkSynchronous(name, when(state, input.parsed, caller))) return false
+      // If `when` disagrees with the reducer, the same state must not cause attempts without end.
+      readAll(state)
+      return history.at(triedIndex) !== node.state
+    }
     const attempt = async (): Promise<{ readonly result: unknown } | null> => {
-      triedState = node.state
+      triedIndex = history.last
       try {
         return { result: await submit(on) }
       } catch (error) {

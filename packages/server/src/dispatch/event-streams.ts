@@ -19,6 +19,8 @@ export interface EventFeed {
    * can receive more. `null` ends the stream.
    */
   next(): string | null
+  /** Returns events that can take the place of a heartbeat, or `''`. */
+  heartbeat?(): string
   /** Called when the stream ends: the client has disconnected or is no longer admitted, or this node shuts down. */
   close(): void
 }
@@ -132,7 +134,7 @@ class EventStream extends Readable {
     this.#charge = charge
     this.#replica = replica
     this.#feed = open(this.#wake)
-    const heartbeats = setInterval(() => this.#write(heartbeat), heartbeatMs)
+    const heartbeats = setInterval(this.#beat, heartbeatMs)
     const removals = (['primary', 'no-quorum'] as const).map((name) => replica?.on(name, this.#wake))
     this.#cleanups = [() => clearInterval(heartbeats), ...removals.map((remove) => () => remove?.())]
   }
@@ -152,6 +154,10 @@ class EventStream extends Readable {
     for (const cleanUp of this.#cleanups) cleanUp()
     this.#feed.close()
     done(error)
+  }
+
+  readonly #beat = (): void => {
+    if (this.#isWaiting) this.#write((this.#replica?.status.primary && this.#feed.heartbeat?.()) || heartbeat)
   }
 
   readonly #wake = (): void => {

@@ -76,7 +76,6 @@ export const setUp: number[] = []
 
 /** Everything in which two versions differ, although they declare the same names. */
 const ofVersion = (version: number) => ({
-  topics: () => [`version ${version}`],
   authenticate(token: string) {
     seen.tokens.add(token)
     return token === `user-${version}` ? { name: 'eve' } : null
@@ -173,10 +172,11 @@ export const bank = defineService({
       role: 'reader',
       input: z.void(),
       result: z.string(),
-      open(_, call) {
-        const accounts = call.collect<string>()
-        call.subscribe(`version ${call.context}`, accounts.add)
-        return () => accounts.take() ?? [`version ${call.context}`]
+      open: (_, call) => (state, since) => {
+        const accounts = state.accounts.range()
+        return since === null
+          ? [`version ${call.context}`]
+          : Array.from(since.changes(accounts), ({ key }) => key)
       },
     }),
   },

@@ -171,10 +171,7 @@ for (const [title, [first, next]] of Object.entries(deployments)) {
           await watch(1, 'client', { 'last-event-id': position }),
           '"cents":300',
         )
-        equal(
-          resumed.match(/\{"key.*/g),
-          [100, 300].map((cents) => JSON.stringify({ key: account, after: { cents } })),
-        )
+        equal(resumed.match(/\{"key.*/g), [JSON.stringify({ key: account, after: { cents: 300 } })])
       })
 
     test(`claim${form}: blocking claims get one task each, and a retry gets the same one`, async () => {
@@ -231,7 +228,7 @@ for (const [title, [first, next]] of Object.entries(deployments)) {
     }
   })
 
-  test('the running version has its own context, topics, settings and metrics', async () => {
+  test('the running version has its own context, feeds, settings and metrics', async () => {
     await using client = connectTo(1, 'operator')
     await using old = connectTo(2, 'operator')
     const name = first === combined ? 'bank.fee' : 'fee'

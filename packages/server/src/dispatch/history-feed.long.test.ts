@@ -47,7 +47,7 @@ function disconnect({ nodes }: Group): void {
   for (const { app } of nodes) app.server.closeAllConnections()
 }
 
-test('a watch yields the present entries and then each change, also those made while it had no connection', async ({
+test('a watch yields the current rows and then their changes. Those that it has missed come in one list', async ({
   group,
   client,
   submit,
@@ -59,10 +59,9 @@ test('a watch yields the present entries and then each change, also those made w
   for (const value of [1, 2]) await submit.put({ key: 'b', value })
   await submit.count()
   await submit.remove('a')
-  equal(await takeChanges(watch, 3), [
-    { key: 'b', after: 1 },
-    { key: 'b', after: 2 },
+  equal(await takeChanges(watch, 1), [
     { key: 'a', after: undefined },
+    { key: 'b', after: 2 },
   ])
 })
 
@@ -75,7 +74,7 @@ test('a watch of a value yields only values that differ, also after it has resum
   equal(await take(watch, 1), [[]])
   disconnect(group)
   for (const key of ['b', 'a1', 'a1', 'b', 'a2']) await submit.put({ key, value: Math.random() })
-  equal(await take(watch, 2), [['a1'], ['a1', 'a2']])
+  equal(await take(watch, 1), [['a1', 'a2']])
 })
 
 test('if no node has the missed entries, the watch says so, and yields the missed deletions first', async ({
@@ -102,16 +101,15 @@ test('if no node has the missed entries, the watch says so, and yields the misse
   )
 })
 
-test('a node with a shorter history is passed over', async ({ group, client, submit }) => {
-  await submit.put({ key: 'a', value: 1 })
-  const watch = client.watch.notes(undefined, { onStartOver: () => ok(false) })
-  await take(watch, 1)
+test('events pass over a node with a shorter history', async ({ group, client, submit }) => {
+  const events = client.events()
+  await events.start()
   disconnect(group)
   await submit.put({ key: 'a', value: 2 })
   Object.defineProperty(group.node(2).replica, 'history', {
     value: { id: group.node(3).replica.history.id, first: 1e6, last: 1e6 },
   })
-  equal(await takeChanges(watch, 1), [{ key: 'a', after: 2 }])
+  equal(await take(events, 1), [{ put: 'a' }])
 })
 
 test('a position means nothing in another group, even if that has an entry with its index', async ({

@@ -41,7 +41,6 @@ const adding = { role: 'client', input: amount, result: z.void() } as const
 
 const till = defineService({
   machine,
-  topics: () => ['all'],
   commands: {
     branch: define.command({
       ...adding,
@@ -80,7 +79,6 @@ const till = defineService({
       input: z.void(),
       result: z.int(),
       open(_, call) {
-        call.subscribe('all', () => Promise.reject(new Error('late listener')))
         call.defer(() => Promise.reject(new Error('late cleanup')))
         const values = [0]
         return () => values.splice(0)
@@ -153,7 +151,7 @@ test('an upgraded node finds old parts, keeps old methods, and fails at its star
   is((await group.node(1).app.inject('/queries/till/sum')).statusCode, 200)
 })
 
-test('the rejected promise of a listener or a deferred function is logged', async () => {
+test('the rejected promise of a deferred function is logged', async () => {
   const lines: string[] = []
   await using group = await DevGroup.open(till, {
     ...options,
@@ -165,7 +163,6 @@ test('the rejected promise of a listener or a deferred function is logged', asyn
     break
   }
   await waitUntil(() => `${lines}`.includes('late cleanup'))
-  match(`${lines}`, /late listener.*late cleanup/s)
 })
 
 test.run()

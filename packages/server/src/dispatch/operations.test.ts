@@ -10,7 +10,7 @@ import { z } from 'zod'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { patientLimits } from '../counter.test-support.ts'
 import { DevGroup, defineService, operationsOf, pageFields, pageOf } from '../index.ts'
-import { pageLengthMax } from '../service/pages.ts'
+import { pageLengthMax, reportNames } from '../service/pages.ts'
 
 const machine = defineMachine({
   name: 'mail',
@@ -66,9 +66,9 @@ const queries = {
   receive: define.query({
     ...common,
     waits: true,
-    input: z.object({ key: z.string(), topic: z.string().optional() }),
+    input: z.object({ key: z.string() }),
     result: letter.optional(),
-    async run({ key, topic }, call) {
+    async run({ key }, call) {
       await call.read(() => {})
       return call.until(
         ({ letters }) => {
@@ -76,7 +76,6 @@ const queries = {
           return letters.get(key)
         },
         (found) => found !== undefined,
-        topic === undefined ? undefined : [topic],
       )
     },
   }),
@@ -104,9 +103,8 @@ const watches = {
     input: z.object({ prefix: z.string(), after: z.string().optional() }),
     result: letter,
     open({ prefix, after }, call) {
-      call.subscribe('all', call.wake)
-      return () => {
-        const found = [...call.scope('keys').list(call.node.state.letters, { prefix, cursor: after })]
+      return ({ letters }) => {
+        const found = [...call.scope('keys').list(letters, { prefix, cursor: after })]
         after = found.at(-1)?.[0] ?? after
         return found.map(([, each]) => each)
       }
@@ -116,13 +114,9 @@ const watches = {
     ...common,
     input: z.void(),
     result: z.array(z.string()).nullable(),
-    open(_, call) {
-      const keys = call.collect<string>()
-      call.subscribe('all', (event) => keys.add(event?.key ?? null))
-      return () => {
-        const taken = keys.take()
-        return taken?.length === 0 ? [] : [taken]
-      }
+    open: () => (state, since) => {
+      const letters = state.letters.range()
+      return since === null ? [null] : reportNames(Array.from(since.changes(letters), ({ key }) => key))
     },
   }),
   probe: define.watch({
@@ -135,7 +129,6 @@ const watches = {
       seen.opened.push(mode)
       if (mode === 'too-old') throw new Rejection('too-old', 'These letters are gone')
       if (mode === 'bad-open') fail('open')
-      if (mode === 'bad-listener') call.subscribe('all', () => fail('a listener'))
       if (mode === 'slow') await waitUntil(() => call.isClosed)
       const values = [mode === 'bad-value' ? 0.5 : 1]
       return () => (mode === 'bad-feed' ? fail('a feed') : values.splice(0))
@@ -154,7 +147,6 @@ const service = defineService({
   queries,
   watches,
   prefixKinds: ['keys'],
-  topics: ({ key }) => (key === 'poison' ? fail('topics') : [key, 'all']),
   statuses: { 'not-found': 404 },
   setup: ({ nodeid }) => ({ nodeid }),
   concurrency: { deliver: 2 },
@@ -239,15 +231,16 @@ test('a wrong result and an error in a query or feed have their own codes', asyn
   is((await errorOf(client.watch.probe('bad-value').next())).code, 'bad-result')
 })
 
-test('until wakes for its topics, or without topics for each change', async ({ client }) => {
-  const byTopic = client.query.receive({ key: 'a', topic: 'a' }, { holdMs })
-  const byState = client.query.receive({ key: 'b' }, { holdMs })
+test('until wakes only for a change of what it has read', async ({ client }) => {
+  const [a, b] = ['a', 'b'].map((key) => client.query.receive({ key }, { holdMs }))
   await waitUntil(() => seen.selects.includes('a') && seen.selects.includes('b'))
+  const before = count(seen.selects, 'a')
   await client.submit.send('other')
-  await waitUntil(() => count(seen.selects, 'b') > 1)
-  await client.submit.post(['a', 'b'])
-  equal([(await byTopic)?.key, (await byState)?.key], ['a', 'b'])
-  is(count(seen.selects, 'a'), 2)
+  await client.submit.post(['b'])
+  is((await b)?.key, 'b')
+  is(count(seen.selects, 'a'), before)
+  await client.submit.post(['a'])
+  is((await a)?.key, 'a')
 })
 
 test('until returns the current value after holdMs, and without holdMs', async ({ client, group }) => {
@@ -255,7 +248,7 @@ test('until returns the current value after holdMs, and without holdMs', async (
   seen.selects.length = 0
   is(await client.query.receive({ key: 'never' }), undefined)
   equal(await (await post(`${group.url(1)}/queries/mail/receive`, { key: 'never' })).json(), {})
-  // A call that has waited selects twice.
+  // A call that has waited selects more than once.
   is(count(seen.selects, 'never'), 2)
 })
 
@@ -282,19 +275,14 @@ test('a page of long items has fewer than the limit', async ({ client }) => {
   for (const key of keys) await client.submit.remove(key)
 })
 
-test('collect yields null at first and after an overflow, and otherwise the items', async ({ client }) => {
+test('a feed learns which rows have changed since its last call', async ({ client }) => {
   const changes = client.watch.changes()
   is((await changes.next()).value, null)
   await client.submit.post(['c/1'])
   equal((await changes.next()).value, ['c/1'])
   await client.submit.post(Array.from({ length: 300 }, (_, i) => `many/${i}`))
-  // The first item wakes the feed, which may run before the others arrive.
-  const taken: (string | null)[] = []
-  for await (const keys of changes) {
-    taken.push(...(keys ?? [null]))
-    if (keys === null || taken.length === 300) break
-  }
-  is(taken.at(-1), null)
+  is((await changes.next()).value, null)
+  await changes.return()
 })
 
 test('deferred functions run when the client leaves, even if one of them throws', async ({ client }) => {
@@ -335,22 +323,6 @@ test('deferred functions run when the quota rejects the stream', async ({ group 
   const closed = count(seen.closed, 'quota')
   for (const { body } of responses) await body?.cancel()
   equal([responses.map(({ status }) => status), closed], [[...Array(streamsPerClientMax).fill(200), 429], 1])
-})
-
-test('a bug in topics or in a listener is logged, and waiting calls still wake', async ({ client }) => {
-  const broken = client.watch.probe('bad-listener')
-  await broken.next()
-  for (const key of ['poison', 'after-poison']) {
-    const received = client.query.receive({ key, topic: 'all' }, { holdMs })
-    await waitUntil(() => seen.selects.includes(key))
-    const startMs = performance.now()
-    await client.submit.send(key)
-    is((await received)?.key, key)
-    ok(performance.now() - startMs < holdMs / 2)
-  }
-  await broken.return()
-  match(seen.log, 'Bug in topics')
-  match(seen.log, 'Bug in a listener')
 })
 
 test('the namespace is in each path, and a rejection is recognized with any status', async ({

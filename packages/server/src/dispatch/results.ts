@@ -2,7 +2,7 @@
 // they share its JSON.
 
 import type { Change } from '@quorate/client'
-import type { Codec } from '@quorate/client/base'
+import { type Codec, plainJson } from '@quorate/client/base'
 import type { Schema } from '@quorate/core'
 import { ServiceBug } from '../errors.ts'
 import type { AnyOperation } from '../service/operation.ts'
@@ -42,11 +42,15 @@ export function createFormat(call: CheckedCall): Format {
     key,
     after: after === undefined ? after : parseResult(call, after),
   })
-  return (name, value) =>
-    events.get(value, call.request.codec, () => {
-      const parse = () => (name === 'change' ? parseChange(value as Change) : parseResult(call, value))
-      return eventText(name, encodeValue(call, parse) ?? null)
-    })
+  const { codec } = call.request
+  return (name, value) => {
+    const isChange = name === 'change'
+    const parse = () => (isChange ? parseChange(value as Change) : parseResult(call, value))
+    const format = () => eventText(name, encodeValue(call, parse) ?? null)
+    if (!isChange) return events.get(value, codec, format)
+    const { key, after } = value as Change
+    return events.get(after, `${codec === plainJson} ${key}`, format)
+  }
 }
 
 const parseResult = ({ operation: { result }, name }: CheckedCall, value: unknown): unknown =>

@@ -1,23 +1,20 @@
 // Opens the stream of a watch.
 
 import type { Readable } from 'node:stream'
-import type { Collector, WatchCall } from '../service/call.ts'
-import type { Feed, Followed, WatchOperation } from '../service/operation.ts'
+import { Selection } from '@quorate/core/internal'
+import type { WatchCall } from '../service/call.ts'
+import type { Feed, Followed, Since, WatchOperation } from '../service/operation.ts'
 import { checkSynchronous } from '../service/shorthand.ts'
-import type { Listener } from '../service/topics.ts'
-import { runGuarded } from '../service/topics.ts'
+import type { Wait } from '../service/waits.ts'
 import { ReadCall, versionSwitched } from './call.ts'
 import type { CheckedCall, DispatcherOptions } from './dispatcher.ts'
 import type { EventFeed } from './event-streams.ts'
 import { eventText } from './event-streams.ts'
 import { blameQuery } from './failures.ts'
-import type { FeedOptions, Format } from './history-feed.ts'
-import { HistoryFeed, reportEvents, reportSelected } from './history-feed.ts'
+import { MachineEvents } from './history-feed.ts'
+import { LiveQuery } from './live-query.ts'
 import { createFormat } from './results.ts'
 import { reportIfSlow } from './slow-queries.ts'
-
-/** If a client has this many unread items, they are dropped. */
-const collectedMax = 256
 
 class StreamCall extends ReadCall implements WatchCall {
   readonly ends: (() => void)[] = []
@@ -30,25 +27,6 @@ class StreamCall extends ReadCall implements WatchCall {
 
   defer(end: () => void): void {
     this.ends.push(end)
-  }
-
-  subscribe(topic: string, listener: Listener<unknown>): void {
-    this.defer(this.node.topics.subscribe(topic, listener))
-  }
-
-  collect<Item>(): Collector<Item> {
-    let items: Set<Item> | null = null
-    return {
-      add: (item) => {
-        if (item === null || items?.add(item).size === collectedMax) items = null
-        this.wake()
-      },
-      take() {
-        const taken = items && [...items]
-        items = new Set()
-        return taken
-      },
-    }
   }
 }
 
@@ -63,24 +41,27 @@ export async function openWatch(
   const close = (): void => {
     for (const end of call.ends.splice(0)) runGuarded(end, failures.log.error)
   }
-  const failed = (error: unknown): object => {
-    const { code, message, details } = failures.describe(blameQuery(name, error), { codec: request.codec })
-    return { ...details, code, message }
-  }
   try {
     const opened = await operation.open(input.parsed, call)
-    const next =
-      typeof opened === 'function'
-        ? readFeed(
-            reportIfSlow<void, ReturnType<typeof opened>>(node, name, () => checkSynchronous(name, opened())),
-            createFormat(checked),
-            failed,
-          )
-        : await followLog(opened, checked, call, failed)
+    const feed =
+      typeof opened === 'function' ? readFeed(opened, checked, call) : await followLog(opened, checked, call)
+    call.defer(() => feed.close())
     call.defer(node.defer(call.wake))
+    let hasFailed = false
+    const next = (): string | null => {
+      try {
+        return hasFailed || node.isOutdated ? null : feed.next()
+      } catch (error) {
+        hasFailed = true
+        const { code, message, details } = failures.describe(blameQuery(name, error), {
+          codec: request.codec,
+        })
+        return eventText('failed', { ...details, code, message })
+      }
+    }
     const open = (wake: () => void): EventFeed => {
       call.wakeStream = wake
-      return { next: () => (node.isOutdated ? null : next()), close }
+      return { next, close, heartbeat: () => (hasFailed ? '' : (feed.heartbeat?.() ?? '')) }
     }
     return streams.open(request.peer, open, !operation.worksWithoutMajority)
   } catch (error) {
@@ -89,45 +70,71 @@ export async function openWatch(
   }
 }
 
-function readFeed(feed: Feed<unknown>, format: Format, failed: FeedOptions['failed']): EventFeed['next'] {
-  let hasFailed = false
-  return () => {
-    try {
-      const values = hasFailed ? null : feed()
-      return values?.map((value) => format('item', value)).join('') ?? null
-    } catch (error) {
-      hasFailed = true
-      return eventText('failed', failed(error))
-    }
+function readFeed(feed: Feed<unknown>, checked: CheckedCall, { node, wake }: StreamCall): EventFeed {
+  const { name } = checked
+  const { waits } = node
+  const format = createFormat(checked)
+  let last: { readonly epoch: string; readonly wait: Wait } | null = null
+  const read = reportIfSlow(node, name, (state) => {
+    const since = last?.epoch === waits.epoch ? lookBack(node.replica, last.wait.index) : null
+    const values = checkSynchronous(name, feed(state as never, since))
+    return values?.map((value) => format('item', value)).join('') ?? null
+  })
+  const close = (): void => last?.wait.cancel()
+  return {
+    next() {
+      const { result, wait } = waits.track(read, wake)
+      close()
+      last = { epoch: waits.epoch, wait }
+      return result
+    },
+    close,
+  }
+}
+
+/** Returns `null` if the history no longer has the entry. */
+function lookBack({ history }: StreamCall['node']['replica'], index: number): Since | null {
+  if (index < history.first || index > history.last) return null
+  return {
+    entries: () => history.since(index),
+    *changes(rows) {
+      const selection = Selection.of(rows) as Selection
+      for (const change of selection.compare(history.at(index), history.at(history.last)))
+        if (typeof change !== 'string') yield change as never
+    },
   }
 }
 
 async function followLog(
   { select }: Followed,
   checked: CheckedCall,
-  call: StreamCall,
-  failed: FeedOptions['failed'],
-): Promise<EventFeed['next']> {
-  const { node, wake } = call
-  const { name } = checked
+  { node, wake }: StreamCall,
+): Promise<EventFeed> {
+  const { name, request } = checked
   // After this read, the replica has applied every entry that the client can have seen at another node.
   await node.read(() => undefined)
   if (node.isOutdated) throw versionSwitched()
-  const format = createFormat(checked)
-  const report =
-    select === null
-      ? reportEvents(format)
-      : reportSelected(
-          reportIfSlow(node, name, (state) => checkSynchronous(name, select(state as never))),
-          format,
-        )
-  const feed = new HistoryFeed({
-    replica: node.replica,
-    report,
-    position: checked.request.position,
+  const { waits, replica } = node
+  const options = {
+    history: replica.history,
+    waits,
+    format: createFormat(checked),
+    position: request.position,
     wake,
-    failed,
-  })
-  call.defer(feed.close)
-  return () => feed.next()
+  }
+  if (select === null) return new MachineEvents(options)
+  return new LiveQuery(
+    reportIfSlow(node, name, (state) => checkSynchronous(name, select(state as never))),
+    options,
+  )
+}
+
+/** Runs a callback of a service. Neither its error nor its rejected promise may stop the node, or other callbacks. */
+function runGuarded(callback: () => unknown, report: (error: unknown) => void): void {
+  try {
+    const result = callback()
+    if (result instanceof Promise) result.catch(report)
+  } catch (error) {
+    report(error)
+  }
 }

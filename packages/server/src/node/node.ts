@@ -72,7 +72,7 @@ export interface NodeOptions extends AccessOptions {
   readonly clock?: ReplicaOptions['clock']
   /** Name of the node in the status. Default: the host name. */
   readonly name?: string | undefined
-  /** Limits of the entries and past states that the page shows. Default: `defaultHistoryLimits`. */
+  /** Limits of the entries and past states from which streams continue, and which the page shows. Default: `defaultHistoryLimits`. */
   readonly history?: ReplicaOptions['history']
   /**
    * Configuration of this node, usually Corosync's map. It stays open when the node closes. Default: an empty map in

@@ -52,10 +52,10 @@ export class Services {
     const performed = new Set<string>()
     let replica: Replica = part === null ? this.#whole : this.#whole.part(part as never)
     for (const [age, version] of versions.entries()) {
-      const { machine, topics, authenticate, perform = {}, concurrency = {} } = version
+      const { machine, authenticate, perform = {}, concurrency = {} } = version
       const olderVersion = versions[age + 1]?.machine?.version ?? -1
       const isRunning = (): boolean => !node.isOutdated && node.replica.version > olderVersion
-      const node: ServiceNode = new ServiceNode(replica, this.#host, { part, machine, topics, isRunning })
+      const node: ServiceNode = new ServiceNode(replica, this.#host, { part, machine, isRunning })
       this.#nodes.add(node)
       if (node.isOutdated) break
       const users = authenticate === undefined ? null : { namespace, authenticate }

@@ -1,12 +1,12 @@
 // One call of an operation, as the operation's code sees it. dispatch/call.ts implements it.
 
 import type { Identity, Page } from '@quorate/client'
-import type { Caller, Commands, EventOf, Machine, Schema, StateOf } from '@quorate/core'
+import type { Caller, Commands, Machine, Schema, StateOf } from '@quorate/core'
 import type { Scope } from '../access/prefixes.ts'
 import type { Followed, OutputOf } from './operation.ts'
 import type { PageEntry, PageInput } from './pages.ts'
 import type { ServiceNode } from './service-node.ts'
-import type { Listener } from './topics.ts'
+
 /** The commands of a machine, with the inputs that their reducers get. */
 export type ParsedCommands<M> = {
   readonly [Name in keyof Commands<M>]: M extends {
@@ -60,14 +60,12 @@ export interface QueryCall<M extends Machine = Machine, Context = unknown, Scope
    * moment. It starts with this node's state, so `submit` or `read` first. To submit a command when the state allows it,
    * use the option `retry` instead.
    *
-   * @param topics `select` runs only after events with one of these topics. Default: after each change of the state
+   * `select` runs again only if something has changed that it has read of its argument. So it must depend on nothing else
+   * that changes.
+   *
    * @throws {TypeError} the operation does not have `waits: true`
    */
-  until<T>(
-    select: (state: StateOf<M>) => T,
-    isDone: (value: T) => boolean,
-    topics?: readonly string[],
-  ): Promise<T>
+  until<T>(select: (state: StateOf<M>) => T, isDone: (value: T) => boolean): Promise<T>
 }
 
 /** The call of a command. */
@@ -90,23 +88,12 @@ export interface Call<M extends Machine = Machine, Context = unknown, Scopes ext
 export interface WatchCall<M extends Machine = Machine, Context = unknown, Scopes extends string = never>
   extends QueryCall<M, Context, Scopes> {
   /**
-   * Return this from `open` to report a function of the state, as the short form does. The stream resumes at any node
-   * without a gap. If `select` returns a table, the schema `result` describes its rows.
+   * Return this from `open` to report a function of the state, as the short form does. The stream resumes at any node. If
+   * `select` returns a table or a part of one, the schema `result` describes its rows.
    */
   follow<Value>(select: (state: StateOf<M>) => Value): Followed<Value>
-  /** Tells the node that the feed may have new values. */
+  /** Tells the node that the feed has new values from another source than the state. */
   readonly wake: () => void
-  /** Runs a function when the stream closes, as in `call.defer(replica.subscribe(select, call.wake))`. */
+  /** Runs a function when the stream closes, as in `call.defer(() => emitter.off('news', call.wake))`. */
   defer(end: () => void): void
-  /** Calls the listener for each event with this topic, until the stream closes. */
-  subscribe(topic: string, listener: Listener<EventOf<M>>): void
-  /** Returns a bounded set for news that the state does not show, such as the names of what has changed. */
-  collect<Item>(): Collector<Item>
-}
-
-export interface Collector<Item> {
-  /** Adds an item, and wakes the feed. `null` says that items were missed. */
-  add(item: Item | null): void
-  /** Removes and returns the items. Returns `null` at first, and if some were missed: the client must read the state. */
-  take(): Item[] | null
 }

@@ -44,7 +44,7 @@ interface NoOperations extends ServiceTypes {
 }
 
 /**
- * Combines services. Each part keeps its own users, context, topics and settings.
+ * Combines services. Each part keeps its own users, context and settings.
  *
  * ```ts
  * await serve(combineServices({ name: 'shop', version: 1, parts: { orders, store: storeService } }))

@@ -26,8 +26,6 @@ export interface AdapterOptions<M extends Machine, Context> {}
 interface PlainOptions<M extends Machine, Events, Kinds extends string> {
   /** The role that may follow the machine's events. Default: none may. */
   readonly events?: Events & Role
-  /** Returns the topics of an event of the machine, for which operations can wait: see `Call.until`. Default: none. */
-  readonly topics?: (event: EventOf<M>) => readonly string[]
   /** HTTP statuses of rejections, by their codes. Default: 409. */
   readonly statuses?: { readonly [Code in RejectionCodeOf<M>]?: number }
   /**
@@ -72,8 +70,8 @@ export interface ServiceDefinition<
    */
   readonly queries?: Queries & ReadEntries<'queries', NoInfer<M>>
   /**
-   * The short form is that of a query. A node calls it after each log entry, for each watching client. So it should be
-   * quick: best is to return a table of the state.
+   * The short form is that of a query. If it returns a table, or its `prefix`, `range` or `where`, the client gets these rows
+   * and then only their changes. A node calls it again if something has changed that it has read of the state.
    */
   readonly watches?: Watches & ReadEntries<'watches', NoInfer<M>>
   /**
@@ -123,8 +121,8 @@ type Values<All> = All[keyof All]
 /** The checks that need the inferred types. */
 type Wiring<M extends Machine, Commands, Queries, Watches, Kinds, Context> = {
   readonly commands?: CheckCommands<M, Commands, Kinds>
-  readonly queries?: CheckReads<Queries, Kinds>
-  readonly watches?: CheckReads<Watches, Kinds>
+  readonly queries?: CheckReads<'queries', Queries, Kinds>
+  readonly watches?: CheckReads<'watches', Watches, Kinds>
 } & (undefined extends Context
   ? unknown
   : { readonly setup: (node: ServiceNode<M>) => Context | Promise<Context> })
@@ -236,7 +234,7 @@ export const listPrefixKinds = ({ mounts }: Service): string[] =>
   ].sort()
 
 const options: readonly string[] = [
-  ...(['machine', 'commands', 'queries', 'watches', 'events', 'topics', 'statuses', 'namespace'] as const),
+  ...(['machine', 'commands', 'queries', 'watches', 'events', 'statuses', 'namespace'] as const),
   ...([
     'authenticate',
     'prefixKinds',
@@ -253,7 +251,7 @@ function expandDefinition(definition: Partial<ServiceDefinition>): ServiceVersio
   const { machine, namespace, events, perform = {}, concurrency = {} } = definition
   for (const name of Object.keys(definition))
     if (!options.includes(name)) rejectDefinition(`there is no option '${name}'. Use ${options.join(', ')}`)
-  for (const name of ['authenticate', 'setup', 'topics', 'routes'] as const)
+  for (const name of ['authenticate', 'setup', 'routes'] as const)
     if (!['function', 'undefined'].includes(typeof definition[name]))
       rejectDefinition(`${name} must be a function (got ${inspect(definition[name])})`)
   for (const name of Object.keys(concurrency))

@@ -2,7 +2,15 @@
 // rule and code. shorthand.ts expands the short forms into it, so the dispatcher knows no other.
 
 import type { Change } from '@quorate/client'
-import type { Caller, Machine, ReadonlyTable, RejectionCodeOf, Schema, StateOf } from '@quorate/core'
+import type {
+  Caller,
+  HistoryEntry,
+  Machine,
+  ReadonlyTable,
+  RejectionCodeOf,
+  Schema,
+  StateOf,
+} from '@quorate/core'
 import type { Role } from '../access/rules.ts'
 import type { Call, ParsedCommands, QueryCall, WatchCall } from './call.ts'
 export type InputOf<S extends Schema> = NonNullable<S['~standard']['types']>['input']
@@ -84,18 +92,32 @@ interface Runner<TheCall, Input, Result> {
 
 interface Opener<TheCall, Input, Opened> {
   /**
-   * Starts the watch for one client. Returns a feed, or the result of `call.follow`. The node calls a feed at the start
-   * and after each `call.wake()`, but only when the client can receive more. So a feed that reads the state needs no
-   * buffer for a slow client.
+   * Starts the watch for one client. Returns the result of `call.follow`, or a feed.
    */
   open(input: Input, call: TheCall): Opened | Promise<Opened>
 }
 
 /**
  * Returns the values that are new since its last call. `null` closes the stream, and the client reconnects.
+ *
+ * The node calls a feed at the start, after `call.wake()`, and after a change of something that it has read of `state`. It
+ * does so only when the client can receive more, so a feed needs no buffer. It must not keep `state` or a table.
  * If the feeds of several clients return the same frozen object, the node encodes it only once.
+ *
+ * @param since `null` at the start, and if the client was too slow for the node's history
  */
-export type Feed<Value> = () => readonly Value[] | null
+export type Feed<Value, State = unknown> = (
+  state: State,
+  since: Since<State> | null,
+) => readonly Value[] | null
+
+/** The changes since a feed's last call. It is valid only during this call. */
+export interface Since<State = unknown> {
+  /** Iterates over the changes of some rows of `state`. A row that has left them counts as deleted. */
+  changes<Row>(rows: Rows<Row>): Iterable<{ key: string; before: Row | undefined; after: Row | undefined }>
+  /** Iterates over the entries of the log. It may skip those before the first that changed what the feed has read. */
+  entries(): Iterable<HistoryEntry<State>>
+}
 
 /** A stream that follows the log, and so resumes at any node: see `WatchCall.follow`. */
 export interface Followed<Value = unknown> {
@@ -103,8 +125,10 @@ export interface Followed<Value = unknown> {
   readonly select: ((state: never) => Value) | null
 }
 
-/** A table, as far as the types of a watch need it. */
-export type Rows<Row> = Pick<ReadonlyTable<unknown>, 'size' | 'first'> & { get(key: string): Row | undefined }
+/** A table, or its `range`, `prefix` or `where` without a limit, as far as the types of a watch need it. */
+export type Rows<Row> =
+  | (Pick<ReadonlyTable<unknown>, 'size' | 'first'> & { get(key: string): Row | undefined })
+  | { readonly selects: Row }
 
 /** An operation as the dispatcher sees it. */
 export type AnyOperation = RunOperation | WatchOperation
@@ -167,7 +191,7 @@ export interface OperationBuilder<
   watch<
     Input extends Schema,
     Result extends Schema,
-    Opened extends Source<Returned<InputOf<Result>>>,
+    Opened extends Source<Returned<InputOf<Result>>, StateOf<M>>,
     Kinds extends string = never,
   >(
     definition: LongForm<Input, Result, Kinds> &
@@ -185,7 +209,7 @@ export interface OperationBuilder<
   >
 }
 
-type Source<Value> = Feed<Value> | Followed<Value | Rows<Value>>
+type Source<Value, State> = Feed<Value, State> | Followed<Value | Rows<Value>>
 
 /**
  * Returns the functions that define the long form of operations. `Context` is the result of the service's `setup`, and

@@ -87,3 +87,12 @@ export async function fillPage<Item>(
   }
   return { items, cursor: null }
 }
+
+/** Returns the values of a feed that names what has changed. If there are too many names, `null` stands for all. */
+export function reportNames(names: Iterable<string>): readonly (string[] | null)[] {
+  const distinct = new Set<string>()
+  for (const name of names) if (distinct.add(name).size > namesMax) return [null]
+  return distinct.size === 0 ? [] : [[...distinct]]
+}
+
+const namesMax = 256

@@ -6,7 +6,6 @@ import type {
   CallOptions,
   CombinedMachine,
   Commands,
-  EventOf,
   Machine,
   Replica,
   StateOf,
@@ -19,10 +18,9 @@ import { RequestError } from '../errors.ts'
 import { type FairScheduler, hasLeft, nobody } from '../overload/fair-scheduler.ts'
 import type { HttpLimits } from '../overload/limits.ts'
 import type { Log } from '../overload/log-limits.ts'
-import { limitErrors } from '../overload/log-limits.ts'
 import { SharedReads } from '../overload/shared-reads.ts'
 import type { FindProblems, NewEvent, OtherGroup, ProblemOptions } from './reports.ts'
-import { Topics } from './topics.ts'
+import { Waits } from './waits.ts'
 
 /** What all services on a node share. */
 export interface NodeHost {
@@ -91,7 +89,6 @@ export interface SharedConfig<State, Schema extends z.ZodObject> {
 interface NodeRole<M extends Machine> {
   readonly part?: string | null
   readonly machine?: M | undefined
-  readonly topics?: ((event: EventOf<M>) => readonly string[]) | undefined
   readonly isRunning?: () => boolean
 }
 
@@ -101,8 +98,8 @@ export class ServiceNode<M extends Machine = Machine> {
   readonly nodeid: number
   /** The identities of the group's clients. */
   readonly identities: Identities
-  /** The machine's events, by the service's `topics`. */
-  readonly topics: Topics<EventOf<M>>
+  /** Wakes code after a change of what it has read. Operations use `call.until`, or a watch, instead. */
+  readonly waits: Waits<StateOf<M>>
   /** Metrics of this service: `new Gauge({ …, registers: [node.metrics] })` adds one. */
   readonly metrics: Registry = new Registry()
   readonly log: Log
@@ -118,13 +115,13 @@ export class ServiceNode<M extends Machine = Machine> {
   constructor(
     replica: Replica<M>,
     host: NodeHost,
-    { part, machine, topics, isRunning = () => true }: NodeRole<M> = {},
+    { part, machine, isRunning = () => true }: NodeRole<M> = {},
   ) {
     this.replica = replica
     this.nodeid = replica.status.self.nodeid
     this.identities = host.identities
     this.log = host.log
-    this.topics = new Topics(replica, topics, limitErrors(host.log).error)
+    this.waits = new Waits(replica)
     this.#host = host
     this.#prefix = part ? `${part}.` : ''
     this.#version = machine?.version ?? Number.POSITIVE_INFINITY
@@ -312,7 +309,6 @@ export class ServiceNode<M extends Machine = Machine> {
 
   /** Runs the deferred functions. Only the server calls this. */
   async close(): Promise<void> {
-    this.topics.close()
     await Promise.all([...this.#deferred].map(async (end) => end()))
   }
 

@@ -125,10 +125,18 @@ export type CheckCommands<M, All, Kinds> = {
   >
 }
 
-export type CheckReads<All, Kinds> = {
-  readonly [Name in keyof All]: CheckEntry<
-    All[Name],
-    [ResultOfCall<All[Name]>] extends [Rows<infer Row>] ? Row : ResultOfCall<All[Name]>,
-    Kinds
-  >
+type CheckRead<K extends Kind, Entry, Value, Kinds> = [Value] extends [never]
+  ? CheckEntry<Entry, Value, Kinds>
+  : [K, Value] extends ['watches', Rows<infer Row>]
+    ? CheckEntry<Entry, Row, Kinds>
+    : [Value] extends [IterableIterator<unknown>]
+      ? Mistake<
+          K extends 'watches'
+            ? 'return rows without a limit, or an array: [...rows]'
+            : 'return an array: [...rows]'
+        >
+      : CheckEntry<Entry, Value, Kinds>
+
+export type CheckReads<K extends Kind, All, Kinds> = {
+  readonly [Name in keyof All]: CheckRead<K, All[Name], ResultOfCall<All[Name]>, Kinds>
 }

@@ -126,7 +126,7 @@ function expandSelect(kind: 'queries' | 'watches', name: string, select: unknown
   const summary =
     kind === 'queries'
       ? `Returns the result of the query ${name}`
-      : `Reports the current state of ${name}, and then each change`
+      : `Reports the current state of ${name}, and then its changes`
   const options = { summary, role: 'reader', result: null, ...rule, input } as const
   return kind === 'queries'
     ? { ...options, kind, run: (parsed, call) => call.read(bind(parsed, call.caller)) }

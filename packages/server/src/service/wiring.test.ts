@@ -59,6 +59,10 @@ export async function compileOnly(): Promise<void> {
   })
   // @ts-expect-error The reducer returns a number.
   define.command({ ...shape, result: z.string(), run: (name, call) => call.submit.grow(name) })
+  // @ts-expect-error Rows with a limit cannot be watched.
+  defineService({ machine, watches: { few: ({ pools }) => pools.prefix('a', { limit: 3 }) } })
+  // @ts-expect-error A query must return data.
+  defineService({ machine, queries: { some: ({ pools }) => pools.prefix('a') } })
   // @ts-expect-error A query cannot submit.
   define.query({ ...shape, run: (name, call) => call.submit.grow(name) })
   // @ts-expect-error The kind is not declared.

@@ -48,14 +48,10 @@ async function query(group: Context['group'], name: string, payload: object) {
 
 /** Opens the feed of the watch `output`, which then runs only when the test calls it. */
 function openFeed(replica: JobsReplica, run: Run) {
-  const ends: (() => void)[] = []
-  const call = { node: { replica }, wake() {}, defer: (end: () => void) => ends.push(end) }
-  const next = followRun(run, 0, call as never)
-  return {
-    next,
-    nextStatus: () => next()?.map((value) => value.type === 'end' && value.run.status),
-    [Symbol.dispose]: () => ends[0]?.(),
-  }
+  const feed = followRun(run, 0)
+  const index = replica.history?.last
+  const next = () => feed(replica.state, { entries: () => replica.history.since(index), changes: () => [] })
+  return { next, nextStatus: () => next()?.map((value) => value.type === 'end' && value.run.status) }
 }
 
 test('a job is created, replaced, paused and deleted', async ({ client }) => {
@@ -406,8 +402,8 @@ test('a client that follows a run learns how much of a long output it has missed
 test('a client also learns that the whole output of a run was dropped', () => {
   const run = { id: 1, endedMs: null, output: { start: 7, end: 7 } } as Run
   const state = { runs: new Map([[runKey(1), run]]), outputs: { prefix: () => [] } }
-  const replica = { state, subscribe: () => () => {} } as unknown as JobsReplica
-  using feed = openFeed(replica, run)
+  const replica = { state } as unknown as JobsReplica
+  const feed = openFeed(replica, run)
   equal([feed.next(), feed.next()], [[{ type: 'output', text: '', end: 7 }], []])
 })
 
@@ -429,7 +425,7 @@ test('the event `end` is also sent for a run that was just deleted', async ({ cl
   await client.delete('brief')
   await waitUntil(async () => (await client.getRun(run.id)) === null)
   await replica.read(() => null)
-  using feed = openFeed(replica, run)
+  const feed = openFeed(replica, run)
   equal(feed.nextStatus(), ['stopped'])
 })
 
@@ -441,7 +437,7 @@ test('the event `end` has the result of a run even if its record was deleted mea
   const { replica } = group.node(1)
   const find = (id: number) => replica.read(({ runs }) => runs.get(runKey(id)))
   const [id = 0] = await client.run('one-kept')
-  using feed = openFeed(replica, (await find(id)) as Run)
+  const feed = openFeed(replica, (await find(id)) as Run)
   await waitUntil(async () => (await find(id))?.endedMs !== null)
   await client.run('one-kept')
   await waitUntil(async () => (await find(id)) === undefined)

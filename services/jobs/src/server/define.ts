@@ -3,13 +3,11 @@
 import { operationsOf, type ServiceNode } from '@quorate/server'
 import type { jobs } from '../machine/machine.ts'
 import type { Applications } from '../runner/applications.ts'
-import type { JobChanges } from './job-changes.ts'
 
 export type JobsNode = ServiceNode<typeof jobs>
 
 export interface JobsContext {
   readonly applications: Applications
-  readonly changes: JobChanges
 }
 
 export const define = operationsOf<typeof jobs, JobsContext, 'jobs'>()

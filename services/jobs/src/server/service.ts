@@ -5,7 +5,6 @@ import { config } from '../machine/config.ts'
 import { jobs } from '../machine/machine.ts'
 import { type RunnerOptions, runJobs } from '../runner/runner.ts'
 import type { JobsContext, JobsNode } from './define.ts'
-import { followJobs } from './job-changes.ts'
 import { jobMetricsRoute, measure } from './metrics.ts'
 import { attemptCommands, attemptWatches } from './operations/attempts.ts'
 import { jobCommands, jobQueries } from './operations/jobs.ts'
@@ -27,8 +26,7 @@ const create = (options: Options) =>
     statuses: { invalid: 400, 'not-found': 404, 'revision-mismatch': 412, full: 507 },
     routes: (app, { node }) => jobMetricsRoute(app, node),
     async setup(node): Promise<JobsContext> {
-      const changes = followJobs(node.replica)
-      for (const end of [measure(node), reportProblems(node), changes.close]) node.defer(end)
+      for (const end of [measure(node), reportProblems(node)]) node.defer(end)
       node.shareConfig({
         schema: config,
         select: (state) => state.config,
@@ -38,7 +36,7 @@ const create = (options: Options) =>
       const liveTags = await trackTags(node)
       const given = typeof options === 'function' ? options(node) : options
       const applications = runJobs(node.replica, { pageUrl: () => node.pageUrl, warn, liveTags, ...given })
-      return { applications, changes }
+      return { applications }
     },
   })
 

@@ -88,10 +88,7 @@ export function release(state: Draft, name: RequestName, ctx: LockContext): { re
   // The next holders may take more memory than this request frees.
   ctx.allowGrowth()
   if (request.tokens === null) drop(state, ctx, request, 'cancelled')
-  else {
-    unhold(state, request)
-    for (const { lock } of request.wants) ctx.emit({ type: 'changed', lock })
-  }
+  else unhold(state, request)
   grantNext(state, ctx, locksOf(request))
   return { released: request.tokens !== null }
 }
@@ -228,7 +225,6 @@ function wait(
   enqueue(state, request)
   const { session, id, waitMs } = input
   if (waitMs !== null) ctx.schedule(waitTimer(request), { afterMs: waitMs }, 'giveUp', { session, id })
-  for (const { lock } of request.wants) ctx.emit({ type: 'changed', lock })
   return statusOf(state, request)
 }
 

@@ -1,5 +1,4 @@
-// Events that the machine emits. A server uses them to respond to waiting clients. If it has missed some, it reads the
-// state instead.
+// Events that the machine emits. They say why a request or a session has ended, which the state does not.
 
 import type { AnyEffects, AnyTimers, Context } from '@quorate/core'
 
@@ -26,8 +25,6 @@ export type LockEvent =
       readonly id: string
       readonly reason: 'session-ended' | 'forced'
     }
-  /** The holders, waiters or values of a lock have changed, or the lock is no longer blocked (`lockDelayMs`). */
-  | { readonly type: 'changed'; readonly lock: string }
   | { readonly type: 'session-ended'; readonly session: string; readonly reason: SessionEnd }
 
 /** The context of the machine's functions. Its `emit` accepts only the events above. */

@@ -72,7 +72,6 @@ export function grant(state: Draft, ctx: LockContext, request: Request): readonl
   ctx.cancel(waitTimer(request))
   const { session, id } = request
   ctx.emit({ type: 'granted', session, id, tokens })
-  for (const { lock } of request.wants) ctx.emit({ type: 'changed', lock })
   return tokens
 }
 
@@ -91,7 +90,6 @@ export function drop(state: Draft, ctx: LockContext, request: Request, reason: D
   ctx.cancel(waitTimer(request))
   const { session, id } = request
   ctx.emit({ type: 'dropped', session, id, reason })
-  for (const { lock } of request.wants) ctx.emit({ type: 'changed', lock })
 }
 
 export type DropReason = 'timeout' | 'cancelled' | 'session-ended'

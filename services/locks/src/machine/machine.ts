@@ -32,7 +32,6 @@ export const locks = defineMachine({
     continueGrants: (state, locks: readonly string[], ctx) => grantNext(state, ctx, locks),
     endDelay(state, lock: string, ctx) {
       forgetDelay(state, lock)
-      ctx.emit({ type: 'changed', lock })
       grantNext(state, ctx, [lock])
     },
   },

@@ -192,10 +192,8 @@ test('when the delay of a lock is over, its record is deleted, and clients that 
   ask(stage, 'a', exclusive('x'))
   stage.advance(ttlMs)
   is(stage.state.locks.size, 1)
-  stage.takeEvents()
   stage.advance(3000)
   is(stage.state.locks.size, 0)
-  equal(eventsOf(stage, 'changed'), [{ type: 'changed', lock: 'x' }])
 })
 
 test('when a session is closed, its locks are free without a delay', () => {

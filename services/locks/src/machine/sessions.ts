@@ -128,7 +128,6 @@ export function revoke(
   if (lockDelayMs > 0)
     for (const lock of locksOf(request)) delayLock(state, ctx, lock, ctx.now + lockDelayMs, client)
   ctx.emit({ type: 'lost', session, id, reason })
-  for (const lock of locksOf(request)) ctx.emit({ type: 'changed', lock })
 }
 
 const permittedTtlMs = ({ config }: Draft, ttlMs: number): number =>

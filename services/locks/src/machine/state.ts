@@ -77,6 +77,8 @@ export interface Lock {
   readonly delayedFor: string
   /** Number of named values. */
   readonly values: number
+  /** `lastRevision` at the last change of the lock, its holders, its waiters or its values. */
+  readonly revision: number
 }
 
 /** A value that a holder has left at a lock for others to read. It stays when the lock is released. */
@@ -114,6 +116,8 @@ export interface LockState {
   /** Highest fencing token of all locks so far. Tokens keep growing even if the record of a lock is deleted. */
   lastToken: number
   lastSequence: number
+  /** Number of changes of all locks so far. */
+  lastRevision: number
   /** Number of requests that wait. */
   waiting: number
   readonly sessions: Table<Session>
@@ -150,6 +154,7 @@ export const initialState = (): LockState => ({
   paused: false,
   lastToken: 0,
   lastSequence: 0,
+  lastRevision: 0,
   waiting: 0,
   sessions: new Table<Session>(),
   ended: new Table<Session>(),

@@ -130,7 +130,7 @@ function leaveQueues(state: Draft, { wants, sequence }: Request): void {
   }
 }
 
-type Locks = Pick<LockState, 'locks'>
+type Locks = Pick<LockState, 'locks' | 'lastRevision'>
 
 /** Stands in for the missing record of an unused lock. */
 export const unused: Lock = {
@@ -141,6 +141,7 @@ export const unused: Lock = {
   delayedUntilMs: 0,
   delayedFor: '',
   values: 0,
+  revision: 0,
 }
 
 /** Returns the number of permits of the semaphore that `want` names; 0 for an ordinary lock. */
@@ -208,8 +209,8 @@ export function forgetDelay(state: Draft, name: string): void {
 }
 
 /** Stores the record of a lock, or deletes it if the lock is unused. */
-export function storeLock({ locks }: Locks, name: string, lock: Lock): void {
+export function storeLock(state: Locks, name: string, lock: Lock): void {
   const isUnused = isIdle(lock) && lock.delayedUntilMs + lock.values === 0
-  if (isUnused) locks.delete(name)
-  else locks.set(name, lock)
+  if (isUnused) state.locks.delete(name)
+  else state.locks.set(name, { ...lock, revision: ++state.lastRevision })
 }

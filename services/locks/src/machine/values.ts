@@ -24,7 +24,7 @@ export function proclaim(state: Draft, input: ProclaimInput, ctx: LockContext): 
   checkBytes(state, client, more)
   charge(state, client, more)
   state.requests.set(requestKey(input.session, input.id), request)
-  for (const { lock } of request.wants) ctx.emit({ type: 'changed', lock })
+  for (const { lock } of request.wants) storeLock(state, lock, lockOf(state, lock))
 }
 
 export interface SetValueInput extends ProclaimInput {
@@ -45,7 +45,6 @@ export function setValue(state: Draft, input: SetValueInput, ctx: LockContext): 
     const { client } = state.sessions.get(input.session) as Session
     putValue(state, lock, name, { client, value })
   }
-  ctx.emit({ type: 'changed', lock })
 }
 
 function putValue(state: Draft, lock: string, name: string, named: NamedValue): void {

@@ -4,7 +4,8 @@
 import { addGauges } from '@quorate/server'
 import { checkQuota } from '@quorate/server/internal'
 import { Counter } from 'prom-client'
-import { type LockNode, topic } from './define.ts'
+import type { LockEvent } from '../machine/events.ts'
+import type { LockNode } from './define.ts'
 
 /** Adds metrics to a node, and warns before the memory for locks is used up. */
 export function measure(node: LockNode): void {
@@ -29,7 +30,10 @@ export function measure(node: LockNode): void {
     help: 'Lock requests granted since this node started',
     registers: [node.metrics],
   })
-  node.topics.subscribe(topic.anyGrant, (event) => {
-    if (event !== null) grants.inc()
-  })
+  node.defer(
+    node.replica.history.follow(({ entries }) => {
+      for (const { events } of entries)
+        for (const event of events) if ((event as LockEvent).type === 'granted') grants.inc()
+    }),
+  )
 }

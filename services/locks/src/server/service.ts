@@ -3,7 +3,6 @@
 import { defineService } from '@quorate/server'
 import { config } from '../machine/config.ts'
 import { locks } from '../machine/machine.ts'
-import { topicsOf } from './define.ts'
 import { measure } from './metrics.ts'
 import { lockQueries, lockWatches } from './operations/locks.ts'
 import { operatorCommands, operatorQueries } from './operations/operators.ts'
@@ -18,7 +17,6 @@ const service = defineService({
   commands: { ...sessionCommands, ...requestCommands, ...operatorCommands },
   queries: { ...sessionQueries, ...requestQueries, ...lockQueries, ...operatorQueries },
   watches: { ...sessionWatches, ...lockWatches },
-  topics: topicsOf,
   statuses: {
     'bad-request': 400,
     'no-lock': 404,

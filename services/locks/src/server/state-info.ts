@@ -1,6 +1,5 @@
 // Shows the locks, sessions and requests of a state as clients see them.
 
-import { createHash } from 'node:crypto'
 import type { LockInfo, RequestInfo, RequestStatus, SessionDetails, TaggedLock } from '@quorate/client'
 import { pageLengthMax } from '@quorate/server/internal'
 import { type RequestName, statusOf } from '../machine/acquire.ts'
@@ -34,26 +33,27 @@ function* fitting<T>(items: Iterable<T>): Iterable<T> {
 /** Shows a lock as an item of a list. */
 export const listLock = (state: ReadonlyLockState, name: string): LockInfo => show(state, name, listedMax)
 
-/** Cache of shown locks, by state, because many clients may follow the same lock. */
-const shownOf = new WeakMap<ReadonlyLockState, Map<string, TaggedLock>>()
+/** The shown locks of one state, because many clients may follow the same lock. */
+let cache = new WeakMap<ReadonlyLockState, Map<string, TaggedLock>>()
 
 /** Shows a lock, even if nobody uses it. */
 export function showLock(state: ReadonlyLockState, name: string): TaggedLock {
   // Clients can ask for any number of unused names, so these must not fill the cache.
   if (!state.locks.has(name)) return showTagged(state, name)
-  const shown = shownOf.get(state) ?? new Map<string, TaggedLock>()
-  shownOf.set(state, shown)
+  const shown = cache.get(state) ?? new Map<string, TaggedLock>()
+  // The history keeps thousands of states alive, and would keep their entries in the cache.
+  if (shown.size === 0) cache = new WeakMap([[state, shown]])
   const lock = shown.get(name) ?? showTagged(state, name)
   shown.set(name, lock)
   return lock
 }
 
-function showTagged(state: ReadonlyLockState, name: string): TaggedLock {
-  const shown = show(state, name, shownMax)
-  const tag = createHash('sha256').update(JSON.stringify(shown)).digest('base64url').slice(0, 16)
-  // The calls that return the same frozen object share its JSON.
-  return Object.freeze({ ...shown, tag })
-}
+/** Returns a string that changes with each change of a lock. */
+export const readTag = (state: ReadonlyLockState, name: string): string => `${lockOf(state, name).revision}`
+
+/** The calls that return the same frozen object share its JSON. */
+const showTagged = (state: ReadonlyLockState, name: string): TaggedLock =>
+  Object.freeze({ ...show(state, name, shownMax), tag: readTag(state, name) })
 
 function show(state: ReadonlyLockState, name: string, most: number): LockInfo {
   const lock = lockOf(state, name)

@@ -5,7 +5,7 @@ import { compareItems, type IndexBounds, type IndexItem, type IndexKey } from '.
 import type { Bounds, TableTree } from './table-tree.ts'
 
 /** The entries that a call of `range`, `prefix` or `where` has selected. */
-export type Scan = { readonly tree: TableTree; readonly limit: number | undefined } & (
+export type Scan = { readonly tree: TableTree; readonly path: string; readonly limit: number | undefined } & (
   | { readonly index: null; readonly bounds: Bounds }
   | { readonly index: string; readonly bounds: IndexBounds }
 )
@@ -24,9 +24,16 @@ export type CursorEntry = readonly [cursor: string, value: unknown, key: string]
  * @throws {QuorateError} `InvalidInput`: the cursor is malformed; `BadOption`: the iterator has a `limit`
  */
 export function seekEntries(iterator: object, cursor: string | undefined): Iterable<CursorEntry> | null {
-  const scan = (iterator as { readonly [scanProperty]?: Scan })[scanProperty]
+  const scan = findScan(iterator)
   if (scan === undefined) return null
   if (scan.limit !== undefined) badOption('The entries for a page cannot have a limit. Remove this option')
+  return seekScan(scan, cursor)
+}
+
+export const findScan = (value: unknown): Scan | undefined =>
+  (value as { readonly [scanProperty]?: Scan } | null | undefined)?.[scanProperty]
+
+export function seekScan(scan: Scan, cursor: string | undefined): Iterable<CursorEntry> {
   if (scan.index === null) return seekKeys(scan.tree, scan.bounds, cursor)
   return seekItems(scan.tree, scan.index, scan.bounds, cursor === undefined ? undefined : parseItem(cursor))
 }

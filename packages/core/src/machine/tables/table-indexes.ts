@@ -24,9 +24,12 @@ export interface IndexItem {
 }
 
 /** A range of index items. It includes `from` and excludes `below`. `undefined` sets no limit. */
-export interface IndexBounds {
+export interface ItemRange {
   readonly from: IndexItem | undefined
   readonly below: IndexItem | undefined
+}
+
+export interface IndexBounds extends ItemRange {
   readonly reverse: boolean
 }
 
@@ -62,6 +65,11 @@ export class TableIndexes {
     return this.#all.map(({ name, keyOf }) => checkedKeys(name, keyOf(value)))
   }
 
+  /** Like `keysOf`, for one index. */
+  keysIn(index: string, value: unknown): readonly IndexKey[] {
+    return checkedKeys(index, this.#find(index).keyOf(value))
+  }
+
   move({ key, from, to }: IndexMove): void {
     for (const [at, { tree }] of this.#all.entries()) {
       const [before, after] = [from?.[at] ?? none, to?.[at] ?? none]
@@ -73,7 +81,7 @@ export class TableIndexes {
 
   /** Iterates over the items of an index in their order. The table must not change meanwhile. */
   *items(index: string, { from, below, reverse }: IndexBounds): IterableIterator<IndexItem> {
-    const { tree } = this.#all.find(({ name }) => name === index) as TableIndex
+    const { tree } = this.#find(index)
     const items = reverse ? tree.entriesReversed(below, undefined, true) : tree.entries(from)
     for (const [item] of items) {
       if (reverse ? isBelow(item, from) : below !== undefined && !isBelow(item, below)) return
@@ -90,6 +98,10 @@ export class TableIndexes {
       this.#all.map((index) => ({ ...index, tree: index.tree.clone() })),
       this.bytes,
     )
+  }
+
+  #find(index: string): TableIndex {
+    return this.#all.find(({ name }) => name === index) as TableIndex
   }
 }
 
@@ -110,6 +122,9 @@ export function compareItems(a: IndexItem, b: IndexItem): number {
 
 const isBelow = (item: IndexItem, end: IndexItem | undefined): boolean =>
   end !== undefined && compareItems(item, end) < 0
+
+export const isInRange = (item: IndexItem, { from, below }: ItemRange): boolean =>
+  !isBelow(item, from) && (below === undefined || isBelow(item, below))
 
 function isEqual(a: readonly IndexKey[], b: readonly IndexKey[]): boolean {
   return a.length === b.length && a.every((key, at) => key === b[at])

@@ -216,19 +216,38 @@ export class TableTree {
     return this.#indexes?.items(index, bounds) ?? []
   }
 
-  /** Returns the differences from an earlier version, in the order of keys. Skips nodes that both versions share. */
+  /** Returns the entries whose values differ from those of an earlier version, in the order of keys. */
   changesSince(earlier: TableTree): EntryChange[] {
     const changes: EntryChange[] = []
-    diffTrees(
-      earlier.#tree,
-      this.#tree,
-      (key, before) => void changes.push({ key, before: unstored(before), after: undefined }),
-      (key, after) => void changes.push({ key, before: undefined, after: unstored(after) }),
-      (key, before, after) => {
-        if (!isEqual(before, after)) changes.push({ key, before: unstored(before), after: unstored(after) })
-      },
-    )
-    return changes.reverse()
+    for (const [key, before, after] of diffTrees(earlier.#tree, this.#tree))
+      if (before === undefined || after === undefined || !isEqual(before, after))
+        changes.push({ key, before: unstored(before), after: unstored(after) })
+    return changes
+  }
+
+  /**
+   * Iterates over the keys that were written since an earlier version, in order, even if their values are equal. The time
+   * depends on their number.
+   */
+  *writtenSince(earlier: TableTree, { from, below }: Bounds = {}): IterableIterator<string> {
+    for (const [key] of diffTrees(earlier.#tree, this.#tree, from, below)) yield key
+  }
+
+  /** Estimates how many keys `writtenSince` returns. */
+  estimateWrites(earlier: TableTree): number {
+    return (this.#writtenBytes - earlier.#writtenBytes) / nodeBytes + Math.abs(this.size - earlier.size)
+  }
+
+  /** Returns whether both trees have this key, with equal values. */
+  hasEqual(other: TableTree, key: string): boolean {
+    const [own, others] = [this.#tree.get(key), other.#tree.get(key)]
+    return own !== undefined && others !== undefined && (own === others || isEqual(own, others))
+  }
+
+  /** Returns the items that an index has for a key of the table. */
+  itemsOf(index: string, key: string): IndexItem[] {
+    if (this.#indexes === null || !this.has(key)) return []
+    return this.#indexes.keysIn(index, this.get(key)).map((by) => ({ by, key }))
   }
 
   /** Adds the next entry of a snapshot, without hashing it. Returns false if the tree has this key or a higher one. */

@@ -20,7 +20,7 @@ import {
   type IndexKey,
   isIndexKey,
 } from './table-indexes.ts'
-import { type ChangeLog, encodeEntry, type Pair, TableTree } from './table-tree.ts'
+import { type Bounds, type ChangeLog, encodeEntry, type Pair, TableTree } from './table-tree.ts'
 
 const immer = createImmer({ autoFreeze: false })
 
@@ -50,6 +50,14 @@ const rangeNames = namesOf<TableRange>({ from: true, below: true, reverse: true,
 /** Entries of a table, in the order of their keys. The values are frozen. */
 export type TableEntries<Value> = IterableIterator<[key: string, value: Immutable<Value>]>
 
+/** The entries of `range`, `prefix` or `where` without a `limit`. A watch of a service can return them. */
+export interface TableSelection<Value> extends TableEntries<Value> {
+  /** Only the compiler has this property. */
+  readonly selects: Immutable<Value>
+}
+
+type Unlimited<Options> = Options & { readonly limit?: undefined }
+
 /** An entry that was added (`before` is `undefined`), changed, or removed (`after` is `undefined`). */
 export type TableChange<Value> = { readonly key: string } & (
   | { readonly before: undefined; readonly after: Immutable<Value> }
@@ -70,6 +78,16 @@ export interface TableOwner extends ChangeLog {
   readonly path: string
   /** @throws {QuorateError} `BadOption`: the table cannot be written now */
   assertWritable(): void
+  /** Only present while the reads of a function are recorded. */
+  readonly reads?: ReadLog
+}
+
+/** Learns which entries a function depends on. */
+export interface ReadLog {
+  /** It depends on which keys exist in this range, but not on their values. */
+  keys(bounds: Bounds): void
+  rows(bounds: Bounds): void
+  indexed(index: string, bounds: IndexBounds): void
 }
 
 class TableInternals {
@@ -138,15 +156,18 @@ export class Table<Value, Keys extends TableIndexKeys<Keys> = Record<never, neve
   }
 
   get size(): number {
+    this.#owner.reads?.keys({})
     return this.#tree.size
   }
 
   has(key: string): boolean {
+    this.#owner.reads?.keys(onlyKey(key))
     return this.#tree.has(key)
   }
 
   /** Returns the value of a key, frozen; `undefined` if there is none. */
   get(key: string): Immutable<Value> | undefined {
+    this.#owner.reads?.rows(onlyKey(key))
     return this.#lend(this.#tree.get(key))
   }
 
@@ -219,11 +240,13 @@ export class Table<Value, Keys extends TableIndexKeys<Keys> = Record<never, neve
    *
    * @throws {QuorateError} `BadOption`: an option is unknown or has a wrong type
    */
+  range(range?: Unlimited<TableRange>): TableSelection<Value>
+  range(range: TableRange): TableEntries<Value>
   range(range: TableRange = {}): TableEntries<Value> {
     checkOptions(range)
     const { from, below, reverse, limit } = range
     checkBounds(range)
-    return this.#scan({ tree: this.#tree.snapshot(), limit, index: null, bounds: { from, below, reverse } })
+    return this.#scan(limit, null, { from, below, reverse })
   }
 
   /**
@@ -234,16 +257,18 @@ export class Table<Value, Keys extends TableIndexKeys<Keys> = Record<never, neve
   count(range: Pick<TableRange, 'from' | 'below'>): number {
     checkOptions(range, boundNames)
     checkBounds(range)
+    this.#owner.reads?.keys(range)
     return this.#tree.count(range)
   }
 
   /** Iterates over the entries whose keys start with `prefix`. Otherwise works like `range`. */
+  prefix(prefix: string, part?: Unlimited<TablePart>): TableSelection<Value>
+  prefix(prefix: string, part: TablePart): TableEntries<Value>
   prefix(prefix: string, part: TablePart = {}): TableEntries<Value> {
     checkOptions(part, partNames)
     // A call of `range` with `{ ...part, … }` would take several times as long.
     const { reverse, limit } = part
-    const bounds = { from: prefix, below: endOfPrefix(prefix), reverse }
-    return this.#scan({ tree: this.#tree.snapshot(), limit, index: null, bounds })
+    return this.#scan(limit, null, { from: prefix, below: endOfPrefix(prefix), reverse })
   }
 
   [Symbol.iterator](): TableEntries<Value> {
@@ -275,6 +300,7 @@ export class Table<Value, Keys extends TableIndexKeys<Keys> = Record<never, neve
     },
   ): Table<Value, NewKeys> {
     const owner = newTableOwner()
+    this.#owner.reads?.rows({})
     for (const [name, keyOf] of Object.entries(indexes))
       if (typeof keyOf !== 'function')
         badOption(`indexedBy: '${name}' must be a function, such as (value) => value.${name}`)
@@ -295,6 +321,12 @@ export class Table<Value, Keys extends TableIndexKeys<Keys> = Record<never, neve
    *
    * @throws {QuorateError} `BadOption`: the table has no such index, or an option is not valid
    */
+  where<Name extends keyof Keys>(
+    index: Name,
+    key: Keys[Name],
+    part?: Unlimited<TablePart>,
+  ): TableSelection<Value>
+  where<Name extends keyof Keys>(index: Name, range: Unlimited<TableRange<Keys[Name]>>): TableSelection<Value>
   where<Name extends keyof Keys>(index: Name, key: Keys[Name], part?: TablePart): TableEntries<Value>
   where<Name extends keyof Keys>(index: Name, range: TableRange<Keys[Name]>): TableEntries<Value>
   where(index: string, selected: IndexKey | TableRange<IndexKey>, part: TablePart = {}): TableEntries<Value> {
@@ -306,7 +338,7 @@ export class Table<Value, Keys extends TableIndexKeys<Keys> = Record<never, neve
     const { from, below } = isRange
       ? { from: lowestItem('from', selected.from), below: lowestItem('below', selected.below) }
       : boundsAt(selected)
-    return this.#scan({ tree: this.#tree.snapshot(), limit, index, bounds: { from, below, reverse } })
+    return this.#scan(limit, index, { from, below, reverse })
   }
 
   /**
@@ -325,6 +357,7 @@ export class Table<Value, Keys extends TableIndexKeys<Keys> = Record<never, neve
       badOption(
         `changesSince: the argument must be an earlier version of the table (got ${inspect(earlier)})`,
       )
+    for (const table of [this, earlier]) table.#owner.reads?.rows({})
     const changes = this.#tree.changesSince(earlier.#tree)
     for (const { before, after } of changes) for (const value of [before, after]) this.#lend(value)
     return changes as TableChange<Value>[]
@@ -335,9 +368,13 @@ export class Table<Value, Keys extends TableIndexKeys<Keys> = Record<never, neve
     return [...this]
   }
 
-  #scan(scan: Scan): TableEntries<Value> {
-    const { tree, limit, index, bounds } = scan
-    const pairs = index === null ? tree.pairs(bounds) : tree.indexedPairs(index, bounds)
+  #scan(limit: number | undefined, index: string | null, bounds: Bounds | IndexBounds): TableEntries<Value> {
+    const { path, reads } = this.#owner
+    const tree = this.#tree.snapshot()
+    const scan = { tree, path, limit, index, bounds } as Scan
+    if (scan.index === null) reads?.rows(scan.bounds)
+    else reads?.indexed(scan.index, scan.bounds)
+    const pairs = scan.index === null ? tree.pairs(scan.bounds) : tree.indexedPairs(scan.index, scan.bounds)
     const entries: TableEntries<Value> & { [scanProperty]?: Scan } = this.#pairs(pairs, limit)
     entries[scanProperty] = scan
     return entries
@@ -354,6 +391,7 @@ export class Table<Value, Keys extends TableIndexKeys<Keys> = Record<never, neve
 
   #edge(isLast: boolean): [string, Immutable<Value>] | undefined {
     const pair = this.#tree.edge(isLast)
+    this.#owner.reads?.rows(isLast ? { from: pair?.[0] } : { below: pair && onlyKey(pair[0]).below })
     return pair && this.#lendPair(pair)
   }
 
@@ -432,6 +470,10 @@ function newTableOwner(): TableOwner {
 }
 
 const noOwner: TableOwner = { path: 'table', assertWritable: () => undefined, note: () => undefined }
+
+/** Callers can pass any value as a key. */
+const onlyKey = (key: unknown): Bounds =>
+  typeof key === 'string' ? { from: key, below: `${key}\0` } : { below: '' }
 
 /** Returns the first string that sorts after all strings with this prefix; `undefined` if there is none. */
 function endOfPrefix(prefix: string): string | undefined {

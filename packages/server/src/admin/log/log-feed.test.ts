@@ -50,7 +50,7 @@ function read([update]: ReturnType<ReturnType<typeof follow>['next']>): unknown 
 function follow(feed: LogFeed, wake: () => void) {
   const ends: (() => void)[] = []
   const next = feed.follow({ wake, defer: (end) => ends.push(end) })
-  return { next: () => next() ?? [], close: () => ends.map((end) => end()) }
+  return { next: () => next(null, null) ?? [], close: () => ends.map((end) => end()) }
 }
 
 test('each reader receives the newest batch, and learns how many entries it has missed', () => {

@@ -83,7 +83,7 @@ export const attemptWatches = {
         throw new RequestError(503, 'draining', 'This node is draining. Ask another node')
       const obstacle = applications.findObstacle(call.identity, handlers)
       if (obstacle !== null) throw new RequestError(503, 'too-many-handlers', `${obstacle}. Ask another node`)
-      // `call.collect` could drop an assignment. The node's concurrency bounds this list.
+      // An assignment must not be dropped. The node's concurrency bounds this list.
       const unread: z.input<typeof assignment>[] = []
       let isSentAway = false
       const send = (value: z.input<typeof assignment>): void => {

@@ -1,19 +1,10 @@
 // Operations that show runs and their output, and stop them.
 
-import {
-  type Feed,
-  type Identity,
-  pageFields,
-  pageOf,
-  RequestError,
-  Scope,
-  type WatchCall,
-} from '@quorate/server'
+import { type Feed, type Identity, pageFields, pageOf, RequestError, Scope } from '@quorate/server'
 import { strict } from '@quorate/server/internal'
 import { z } from 'zod'
 import { listAttempts } from '../../machine/attempts.ts'
 import { jobName } from '../../machine/job-spec.ts'
-import type { jobs } from '../../machine/machine.ts'
 import { outputOf } from '../../machine/output.ts'
 import { isOpen, type ReadonlyJobsState, type Run, runKey } from '../../machine/state.ts'
 import { define } from '../define.ts'
@@ -106,7 +97,7 @@ export const runWatches = {
     input: outputInput,
     result: progress,
     open: async ({ run, from }, call) =>
-      followRun(await call.read((state) => runOf(state, run, call.identity)), from, call),
+      followRun(await call.read((state) => runOf(state, run, call.identity)), from),
   }),
 }
 
@@ -119,29 +110,19 @@ function runOf({ runs }: ReadonlyJobsState, id: number, identity: Identity): Run
 }
 
 /** @param from position from which the client needs the output */
-export function followRun(
-  first: Run,
-  from: number,
-  call: WatchCall<typeof jobs>,
-): Feed<z.input<typeof progress>> {
-  const { replica } = call.node
+export function followRun(first: Run, from: number): Feed<z.input<typeof progress>, ReadonlyJobsState> {
   const find = ({ runs }: ReadonlyJobsState): Run | undefined => runs.get(runKey(first.id))
   /** Last known record of the run, because the run may be deleted at any time. */
   let last = first
   let [position, hasEnded] = [from, false]
-  call.defer(
-    replica.subscribe(find, (run) => {
-      last = run ?? last
-      call.wake()
-    }),
-  )
-  return () => {
-    const run = find(replica.state)
+  return (state, since) => {
+    const run = find(state)
     const values: z.input<typeof progress>[] = []
-    last = run ?? last
+    if (run !== undefined) last = run
+    else for (const entry of since?.entries() ?? []) last = find(entry.state) ?? last
     if (run !== undefined && position < run.output.end) {
       // If all of the output was dropped, `text` is empty. The client still learns from `end` how much it has missed.
-      values.push({ type: 'output', text: outputOf(replica.state, run, position), end: run.output.end })
+      values.push({ type: 'output', text: outputOf(state, run, position), end: run.output.end })
       position = run.output.end
     }
     if (hasEnded || (run !== undefined && isOpen(run))) return values

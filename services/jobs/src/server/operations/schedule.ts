@@ -1,6 +1,7 @@
 // Operations that show the past and future runs of all jobs, and report changes.
 
-import { strict } from '@quorate/server/internal'
+import type { Since } from '@quorate/server'
+import { reportNames, strict } from '@quorate/server/internal'
 import { z } from 'zod'
 import { isPresent, label } from '../../machine/nodes.ts'
 import type { ReadonlyJobsState, Run } from '../../machine/state.ts'
@@ -94,15 +95,20 @@ export const scheduleWatches = {
     input: z.void(),
     result: z.array(z.string()).nullable(),
     open(_, call) {
-      const [unread, scope] = [call.collect<string>(), call.scope('jobs')]
-      call.defer(
-        call.context.changes.subscribe((job) => {
-          if (job === null || scope.has(job)) unread.add(job)
-        }),
-      )
-      return () => {
-        const names = unread.take()
-        return names?.length === 0 ? [] : [names]
+      const scope = call.scope('jobs')
+      return (state, since) => {
+        const jobs = state.jobs.range()
+        const runs = state.runs.range()
+        const nodes = state.nodes.range()
+        if (since === null) return [null]
+        // Clients also see which nodes can run a job. So a change of a node can concern any job.
+        for (const _ of since.changes(nodes)) return [null]
+        function* listNames({ changes }: Since): Iterable<string> {
+          for (const { key } of changes(jobs)) if (scope.has(key)) yield key
+          for (const { before, after = before } of changes(runs))
+            if (after && scope.has(after.job)) yield after.job
+        }
+        return reportNames(listNames(since))
       }
     },
   }),

@@ -15,7 +15,7 @@ test('a lock is shown with its holders and waiters, and an unused lock has neith
   await nodes.acquire(b, 'x', { wants: [{ mode: 'shared', lock: 'x' }] })
   const { body } = await nodes.query('get', { lock: 'x' }, { node: 2 })
   const { tag, ...shown } = body
-  is(tag.length, 16)
+  ok(tag !== (await nodes.query('get', { lock: 'unused' })).body.tag)
   const [held, asked] = [body.holders[0].sinceMs, body.waiters[0].sinceMs]
   ok(held > 0 && asked >= held)
   equal(shown, {

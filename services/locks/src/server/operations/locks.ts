@@ -1,13 +1,13 @@
 // Operations that show, validate and follow locks.
 
 import { pageFields, pageOf } from '@quorate/server'
-import { strict } from '@quorate/server/internal'
+import { reportNames, strict } from '@quorate/server/internal'
 import { z } from 'zod'
 import { lockName } from '../../machine/names.ts'
 import { tokenKey } from '../../machine/state.ts'
-import { define, topic } from '../define.ts'
+import { define } from '../define.ts'
 import { lockInfo, prefix } from '../schemas.ts'
-import { listLock, showLock } from '../state-info.ts'
+import { listLock, readTag, showLock } from '../state-info.ts'
 
 export const lockQueries = {
   list: define.query({
@@ -39,11 +39,11 @@ export const lockQueries = {
     async run({ lock, seen }, call) {
       const shown = await call.read((state) => showLock(state, lock))
       if (shown.tag !== seen) return shown
-      return call.until(
-        (state) => showLock(state, lock),
-        ({ tag }) => tag !== seen,
-        [topic.lock(lock)],
+      await call.until(
+        (state) => readTag(state, lock),
+        (tag) => tag !== seen,
       )
+      return showLock(call.node.state, lock)
     },
   }),
 
@@ -66,15 +66,13 @@ export const lockWatches = {
     input: strict({ prefix }).prefault({}),
     result: z.array(z.string()).nullable(),
     open({ prefix }, call) {
-      const [unread, scope] = [call.collect<string>(), call.scope('locks')]
-      call.subscribe(topic.anyLock, (event) => {
-        if (event === null) unread.add(null)
-        else if (event.type === 'changed' && event.lock.startsWith(prefix) && scope.has(event.lock))
-          unread.add(event.lock)
-      })
-      return () => {
-        const names = unread.take()
-        return names?.length === 0 ? [] : [names]
+      const scope = call.scope('locks')
+      function* listNames(changes: Iterable<{ key: string }>): Iterable<string> {
+        for (const { key } of changes) if (scope.has(key)) yield key
+      }
+      return ({ locks }, since) => {
+        const rows = locks.prefix(prefix)
+        return since === null ? [null] : reportNames(listNames(since.changes(rows)))
       }
     },
   }),

@@ -1,10 +1,9 @@
 // Routes by which sessions acquire, wait for and release locks.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Topics } from '@quorate/server/internal'
+import { Waits } from '@quorate/server/internal'
 import { equal, is, match } from 'uvu/assert'
 import { waitUntil } from '../../../../../test/support/wait-until.ts'
-import { topic } from '../define.ts'
 import { Nodes, nodesSuite } from '../service.test-support.ts'
 
 const test = nodesSuite('requests')
@@ -168,21 +167,23 @@ test('an invalid request, or one without a session, is refused', async ({ nodes 
   is((await nodes.acquire(session, 'x', {}, { holdMs: 60_001 })).status, 400)
 })
 
-test('a client that waits for a lock is woken only by events of its own request', async ({ nodes }) => {
+test('a client that waits for a lock is woken only by changes of its own request', async ({ nodes }) => {
   const [a, b] = [await nodes.openSession(), await nodes.openSession()]
   await nodes.acquire(a, 'calm')
-  const { subscribe } = Topics.prototype
-  const awaited: string[] = []
-  Topics.prototype.subscribe = function (name, listener) {
-    awaited.push(name)
-    return subscribe.call(this, name, listener)
+  const { track } = Waits.prototype
+  let sleeps = 0
+  Waits.prototype.track = function (read, wake) {
+    sleeps += 1
+    return track.call(this, read, wake) as never
   }
   const waits = nodes.acquire(b, 'calm', {}, { holdMs: 50_000 })
-  await waitUntil(() => awaited.length > 0)
-  Topics.prototype.subscribe = subscribe
-  equal(awaited, [topic.request(b, 'calm')])
+  await waitUntil(() => sleeps > 0)
+  await nodes.acquire(await nodes.openSession(), 'calm')
+  await nodes.acquire(b, 'another')
   await nodes.release(a, 'calm')
   is((await waits).body.status, 'granted')
+  Waits.prototype.track = track
+  is(sleeps, 1)
 })
 
 test('a client that waits for the loss of its lock gets no answer when others enter the queue', async ({

@@ -9,7 +9,7 @@ import type { locks } from '../../machine/machine.ts'
 import { lockName } from '../../machine/names.ts'
 import { idLengthMax } from '../../machine/rejections.ts'
 import { requestKey } from '../../machine/state.ts'
-import { checkOwner, checkReader, define, topic } from '../define.ts'
+import { checkOwner, checkReader, define } from '../define.ts'
 import { holderValue, id, milliseconds, session, tokens, value, want } from '../schemas.ts'
 import { showStatus } from '../state-info.ts'
 
@@ -140,16 +140,14 @@ export const requestQueries = {
   }),
 }
 
-/**
- * Waits while a request has this status. A release causes no event for the request itself, only `changed` for each of
- * its locks. So a holder also waits for its first lock. A waiter must not, or each new waiter would wake all the others.
- */
-function waitWhile(status: 'waiting' | 'granted', name: RequestName, call: QueryCall<typeof locks>) {
-  const [first] = call.node.state.requests.get(requestKey(name.session, name.id))?.wants ?? []
-  const released = status === 'granted' && first !== undefined ? [topic.lock(first.lock)] : []
-  return call.until(
-    (state) => showStatus(state, name),
-    (shown) => shown.status !== status,
-    [topic.request(name.session, name.id), ...released],
+/** Waits while a request has this status. It must not read the queue, or each new waiter would wake all the others. */
+async function waitWhile(status: 'waiting' | 'granted', name: RequestName, call: QueryCall<typeof locks>) {
+  await call.until(
+    ({ sessions, requests }) => {
+      const request = sessions.has(name.session) ? requests.get(requestKey(name.session, name.id)) : undefined
+      return request !== undefined && (request.tokens === null) === (status === 'waiting')
+    },
+    (hasStatus) => !hasStatus,
   )
+  return showStatus(call.node.state, name)
 }

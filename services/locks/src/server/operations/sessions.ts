@@ -8,7 +8,7 @@ import { z } from 'zod'
 import type { LockEvent } from '../../machine/events.ts'
 import { name } from '../../machine/names.ts'
 import { applicationLengthMax } from '../../machine/sessions.ts'
-import { checkOwner, checkReader, define, sessionName, topic } from '../define.ts'
+import { checkOwner, checkReader, define, sessionName } from '../define.ts'
 import { application, milliseconds, prefix, session, tokens, value, want } from '../schemas.ts'
 import { showSession } from '../state-info.ts'
 
@@ -159,11 +159,19 @@ export const sessionWatches = {
     ]),
     open({ session }, call) {
       checkReader(call.identity, session)
-      const unread = call.collect<Extract<LockEvent, { type: 'lost' | 'session-ended' }>>()
-      call.subscribe(topic.losses(session), (event) => {
-        if (event === null || event.type === 'lost' || event.type === 'session-ended') unread.add(event)
-      })
-      return () => unread.take() ?? [{ type: 'check' as const }]
+      return ({ sessions, ended }, since) => {
+        // Each loss changes the record of the session.
+        for (const table of [sessions, ended]) table.get(session)
+        const losses = []
+        for (const { events } of since?.entries() ?? [])
+          for (const event of events as readonly LockEvent[])
+            if (event.session === session && (event.type === 'lost' || event.type === 'session-ended'))
+              losses.push(event)
+        return since === null || losses.length > lossesMax ? [{ type: 'check' as const }] : losses
+      }
     },
   }),
 }
+
+/** After more losses than this, the client checks its requests instead. */
+const lossesMax = 256

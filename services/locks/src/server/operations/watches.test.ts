@@ -1,6 +1,6 @@
 // Event streams, over real sockets.
 
-import { equal, is } from 'uvu/assert'
+import { equal } from 'uvu/assert'
 import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { type Nodes, nodesSuite } from '../service.test-support.ts'
 
@@ -107,10 +107,9 @@ test('a watch reports when its node loses the majority, and continues when the m
   nodes.network.partition([[1, 2], [3]])
   await reader.next('no-quorum')
   const session = await nodes.openSession()
-  nodes.network.heal()
-  is(await reader.next(), null)
   await nodes.acquire(session, 'again')
-  while ((await reader.next()) === null);
+  nodes.network.heal()
+  equal(await reader.next(), ['again'])
   await reader.close()
 })
 

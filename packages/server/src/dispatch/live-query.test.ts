@@ -1,0 +1,278 @@
+// Watches of rows and values that depend on their input and their caller, and what waiting calls keep alive.
+
+import { setImmediate as turn } from 'node:timers/promises'
+import { setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
+import { type Change, connect } from '@quorate/client'
+import { streamWindowBytes } from '@quorate/client/base'
+import { declareEvents, defineMachine, Table } from '@quorate/core'
+import { suite } from 'uvu'
+import { equal, is, match, ok } from 'uvu/assert'
+import { z } from 'zod'
+import { RawSocket } from '../../../../test/support/raw-socket.ts'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
+import { patientLimits } from '../counter.test-support.ts'
+import { DevGroup, defineService, operationsOf, query } from '../index.ts'
+
+const flag = z.object({ owner: z.string(), text: z.string() })
+
+const machine = defineMachine({
+  name: 'flags',
+  version: 1,
+  initial: () => ({
+    flags: new Table<z.infer<typeof flag>>().indexedBy({ owner: ({ owner }) => owner }),
+    chosen: '',
+  }),
+  events: declareEvents<string>(),
+  rejections: ['missing'],
+  inputs: { set: z.record(z.string(), flag.nullable()), choose: z.string(), take: z.string() },
+  reducers: {
+    set({ flags }, changes, ctx) {
+      for (const [key, row] of Object.entries(changes)) {
+        if (row === null) flags.delete(key)
+        else flags.set(key, row)
+        ctx.emit(row?.text ?? '')
+      }
+    },
+    choose(state, prefix) {
+      state.chosen = prefix
+    },
+    take({ flags }, key, ctx) {
+      if (!flags.delete(key)) throw ctx.rejection('missing')
+    },
+  },
+})
+
+/** The inputs with which a function of the service has run. */
+const evaluated: string[] = []
+function note(input: string): string {
+  evaluated.push(input)
+  return input
+}
+
+const service = defineService({
+  machine,
+  authenticate: (token) => ({ name: 'ann', claims: { org: token } }),
+  commands: {
+    set: { role: 'client', inputBytesMax: 2 ** 20 },
+    choose: 'client',
+    take: { role: 'client', retry: { on: 'missing', when: ({ flags }, key) => flags.has(note(key)) } },
+  },
+  queries: {
+    table: operationsOf<typeof machine>().query({
+      role: 'reader',
+      waits: true,
+      input: z.string(),
+      result: z.int(),
+      run: async (key, call) =>
+        (
+          await call.until(
+            ({ flags }) => flags,
+            (flags) => flags.has(note(key)),
+          )
+        ).size,
+    }),
+  },
+  watches: {
+    prefix: query(z.string(), ({ flags }, prefix) => flags.prefix(note(prefix))),
+    range: ({ flags }) => flags.range({ from: 'r/2', below: 'r/4' }),
+    owned: query(z.string(), ({ flags }, owner) => flags.where('owner', owner), {
+      result: flag.pick({ text: true }),
+    }),
+    chosen: ({ flags, chosen }) => flags.prefix(chosen),
+    orgRows: (state, _, { claims }) => state.flags.prefix(`${claims?.['org']}/`),
+    orgText: (state, _, { claims }) => state.flags.get(`${claims?.['org']}/1`)?.text,
+    limited: ({ flags }) => flags.range({ limit: 1 }) as unknown,
+  },
+  events: 'reader',
+})
+
+type Group = DevGroup<typeof machine>
+
+const test = suite<{ group: Group; submit: Group['nodes'][number]['replica']['submit'] }>('live queries')
+
+const entriesMax = 40
+
+test.before(async (context) => {
+  const options = {
+    log: null,
+    showsBugs: true,
+    limits: patientLimits,
+    insecure: false,
+    history: { entriesMax },
+  }
+  context.group = await DevGroup.open(service, options)
+  await context.group.createToken('app', { role: 'client', token: 'app' })
+  context.submit = context.group.node(1).replica.submit
+})
+test.after(({ group }) => group.close())
+
+const open = (group: Group, token: string | (() => string) = 'app') =>
+  connect<typeof service>(group.url(1), { token, responseTimeoutMs: 60_000 })
+
+const row = (text: string, owner = '') => ({ owner, text })
+
+const read = async <T>(stream: AsyncIterator<T, void>): Promise<T> => (await stream.next()).value as T
+
+const show = (changes: readonly Change<{ text: string }>[]): string =>
+  changes.map(({ key, after }) => `${key}=${after?.text ?? '-'}`).join(' ')
+
+test('a watch gets the rows of its prefix or range, and then only their changes', async ({
+  group,
+  submit,
+}) => {
+  await using client = open(group)
+  await submit.set({ 'r/1': row('a'), 'r/2': row('b'), 'r/30': row('c'), 'r/4': row('d') })
+  const [prefix, range] = [client.watch.prefix('r/3'), client.watch.range()]
+  equal([show(await read(prefix)), show(await read(range))], ['r/30=c', 'r/2=b r/30=c'])
+  await submit.set({ 'r/1': null, 'r/2': row('b'), 'r/4': row('e') })
+  await submit.set({ 'r/2': null, 'r/30': null, 'r/31': row('f'), 'r/5': row('g') })
+  equal([show(await read(prefix)), show(await read(range))], ['r/30=- r/31=f', 'r/2=- r/30=- r/31=f'])
+})
+
+test('a row that moves in an index leaves one watch, and enters another', async ({ group, submit }) => {
+  await using client = open(group)
+  await submit.set({ seat: row('a', 'ann') })
+  const [ann, bob] = [client.watch.owned('ann'), client.watch.owned('bob')]
+  equal([await read(ann), await read(bob)], [[{ key: 'seat', after: { text: 'a' } }], []])
+  await submit.set({ seat: row('b', 'bob') })
+  equal([show(await read(ann)), show(await read(bob))], ['seat=-', 'seat=b'])
+})
+
+test('a watch starts over if the state changes its selection', async ({ group, submit }) => {
+  await using client = open(group)
+  await submit.set({ 'c/1': row('a'), 'c/2': row('b') })
+  await submit.choose('c/1')
+  let restarts = 0
+  const watch = client.watch.chosen(undefined, { onStartOver: () => restarts++ })
+  is(show(await read(watch)), 'c/1=a')
+  await submit.choose('c/2')
+  equal([show(await read(watch)), restarts], ['c/1=- c/2=b', 1])
+})
+
+test('rows with a limit cannot be watched', async ({ group }) => {
+  await using client = open(group)
+  const error = await client.watch
+    .limited()
+    .next()
+    .catch((error) => error)
+  is(error.code, 'query-failed')
+  match(error.message, 'Remove the limit')
+})
+
+/** Returns the events of a watch up to its first position, and that position. */
+async function resume(group: Group, name: string, token: string, position?: string) {
+  const headers = { authorization: `Bearer ${token}`, ...(position && { 'last-event-id': position }) }
+  const { body } = await fetch(`${group.url(2)}/watches/${name}`, { headers })
+  let text = ''
+  for await (const part of body ?? []) {
+    text += Buffer.from(part)
+    if (text.includes('event: position')) break
+  }
+  const events = [...text.matchAll(/event: (change|value|start-over)\ndata: (?:.*"(\w+)"\}*)?/g)]
+  return { events: events.map(([, name, last]) => last ?? name), position: /id: (\S+)/.exec(text)?.[1] }
+}
+
+test('a watch that resumes for a caller with other claims shows the data of these', async ({
+  group,
+  submit,
+}) => {
+  await submit.set({ 'acme/1': row('old'), 'beta/1': row('new') })
+  for (const [name, expected] of [
+    ['orgText', ['new']],
+    ['orgRows', ['start-over', 'new']],
+  ] as const) {
+    const { events, position } = await resume(group, name, 'acme')
+    equal(events, ['old'])
+    equal((await resume(group, name, 'acme', position)).events, [])
+    equal((await resume(group, name, 'beta', position)).events, expected)
+  }
+})
+
+test('an entry wakes only the watches and the blocking commands that it concerns', async ({
+  group,
+  submit,
+}) => {
+  await using client = open(group)
+  const [quiet, busy] = [client.watch.prefix('quiet/'), client.watch.prefix('busy/')]
+  await Promise.all([read(quiet), read(busy)])
+  const taken = client.submit.take('task', { holdMs: 50_000 })
+  await waitUntil(() => evaluated.includes('task'))
+  evaluated.length = 0
+  await submit.choose('anything')
+  await submit.set({ 'busy/1': row('a') })
+  await read(busy)
+  equal(evaluated, ['busy/'])
+  await submit.set({ task: row('') })
+  await taken
+})
+
+/** Fills a prefix with far more than a node sends to a client that does not read. */
+async function fill(submit: Group['nodes'][number]['replica']['submit'], prefix: string, text: string) {
+  for (const part of [1, 2, 3, 4]) {
+    const rows = Array.from({ length: 50 }, (_, at) => [`${prefix}${part}${at}`, row(text.padEnd(6_000))])
+    await submit.set(Object.fromEntries(rows))
+  }
+}
+
+test('a slow reader gets a consistent first list, even if that takes longer than the history lasts', async ({
+  group,
+  submit,
+}) => {
+  await fill(submit, 'slow/', 'first')
+  using socket = await RawSocket.open(group.url(1))
+  const { body } = await socket.begin('/watches/prefix', { token: 'app', body: '"slow/"' })
+  let text = ''
+  body.on('data', (part) => {
+    text += part
+  })
+  let round = 0
+  const isComplete = (): boolean => text.includes('event: position')
+  const roundBytes = 80_000
+  for (; ; round++) {
+    await waitUntil(() => isComplete() || text.length >= streamWindowBytes + round * roundBytes)
+    if (isComplete()) break
+    await submit.set({
+      [`slow/1${round}`]: null,
+      [`slow/4${round}`]: row(`${round}`),
+      [`slow/0${round}`]: row(''),
+    })
+    for (let left = entriesMax / 8; left > 0; left--) await submit.choose(`${left}`)
+    socket.webSocket.send(JSON.stringify(['read', 1, roundBytes]))
+  }
+  const [list = '', index] = text.split(/id: \w+\.\d+\.(\d+)/)
+  const rows = new Map()
+  for (const [, data] of list.matchAll(/^data: (.*)/gm)) {
+    const { key, after } = JSON.parse(data as string)
+    if (after === undefined) rows.delete(key)
+    else rows.set(key, after)
+  }
+  ok(round > 8 && !list.includes('start-over'))
+  equal(rows, new Map(group.node(1).replica.history.at(Number(index))?.flags.prefix('slow/')))
+})
+
+test('no stalled stream or waiting call keeps an old state alive', async ({ group, submit }) => {
+  setFlagsFromString('--expose-gc')
+  const collectGarbage = runInNewContext('gc') as () => void
+  const { replica } = group.node(1)
+  await using client = open(group)
+  using socket = await RawSocket.open(group.url(1))
+  const stall = (path: string, body?: string) =>
+    socket.begin(path, { token: 'app', body: JSON.stringify(body) })
+  await Promise.all([stall('/events'), stall('/watches/prefix', 'pinned/')])
+  await fill(submit, 'pinned/', 'old')
+  await stall('/watches/prefix', 'pinned/')
+  const options = { holdMs: 50_000 }
+  const waiting = [client.submit.take('never', options), client.query.table('never either', options)]
+  await waitUntil(() => ['never', 'never either'].every((key) => evaluated.includes(key)))
+  const oldRows = Array.from(replica.state.flags.prefix('pinned/'), ([, each]) => new WeakRef(each))
+  await fill(submit, 'pinned/', 'new')
+  for (let left = 2 * entriesMax; left > 0; left--) await submit.choose(`${left}`)
+  await turn()
+  collectGarbage()
+  is(oldRows.filter((each) => each.deref()).length, 0)
+  await submit.set({ never: row(''), 'never either': row('') })
+  await Promise.all(waiting)
+})
+
+test.run()
