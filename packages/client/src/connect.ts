@@ -9,6 +9,7 @@ import {
   ServiceRejection,
   type ServiceTypes,
 } from './base/calls.ts'
+import { type Live, type LiveResult, LiveValues } from './base/live.ts'
 import { Nodes, type NodesOptions } from './base/nodes.ts'
 import type { Stream, StreamOptions, WatchOptions } from './base/watches.ts'
 import type { AdminOperations } from './types.ts'
@@ -27,6 +28,12 @@ type Calls<All, Options> = {
 type Watches<All> = {
   readonly [Name in keyof All]: All[Name] extends (...input: infer Input) => infer Value
     ? (...args: [...Input, options?: WatchOptions<Input[0], Value>]) => Stream<Value>
+    : never
+}
+
+type Lives<All> = {
+  readonly [Name in keyof All]: All[Name] extends (...input: infer Input) => infer Value
+    ? (...input: Input) => Live<LiveResult<Value>>
     : never
 }
 
@@ -66,6 +73,11 @@ export interface ServiceClient<Types extends Operations> {
    */
   readonly watch: Watches<Types['watches']>
   /**
+   * One function for each watch. It returns the live value that keeps the watch's current result. Equal inputs get the
+   * same object, so you can call it in each render.
+   */
+  readonly live: Lives<Types['watches']>
+  /**
    * Yields the machine's events, from the start of the stream on: see `Stream.start`. It resumes like a watch.
    *
    * @throws {ServiceError} `too-old`, `superseded`: events were missed, and no node has them
@@ -90,6 +102,14 @@ export interface Connection<Service extends TypedService>
     name: Name,
   ): ServiceClient<TypesOf<PartsOf<Service>[Name]>>
   readonly admin: AdminClient
+  /**
+   * Resolves once each live value with a subscriber includes every command that was confirmed before this call, or has
+   * an error instead. It costs one request for each live value.
+   *
+   * @throws {ServiceError} `unavailable`: this has not happened within `outageDeadlineMs`, or the client was closed
+   * @throws the signal's reason
+   */
+  sync(options?: { readonly signal?: AbortSignal | undefined }): Promise<void>
   /** Closes the connections. Calls and watches that are still open fail with `unavailable`. */
   close(): Promise<void>
 }
@@ -126,6 +146,7 @@ export function connect<Service extends TypedService>(
     ...connectThrough<TypesOf<Service>>(nodes, namespace),
     part: (name) => connectThrough(nodes, name),
     admin: connectAdmin(nodes),
+    sync: (options) => LiveValues.of(nodes).sync(options?.signal),
     close,
     [Symbol.asyncDispose]: close,
   }
@@ -147,6 +168,7 @@ export function connectThrough<Types extends Operations>(
     query: byName(calls.query.bind(calls)),
     list: byName(calls.list.bind(calls)),
     watch: byName(calls.watch.bind(calls)),
+    live: byName(calls.live.bind(calls)),
     events: calls.events.bind(calls),
     isRejection: (error: unknown, code?: string): error is ServiceRejection =>
       error instanceof ServiceRejection && error.code === (code ?? error.code),

@@ -14,6 +14,7 @@ export {
 export type { ChangeOptions } from './base/conditions.ts'
 export { ServiceError } from './base/errors.ts'
 export type { OnceOptions } from './base/exactly-once.ts'
+export type { Live, LiveResult, LiveSnapshot } from './base/live.ts'
 export type { ClientOptions, NodesOptions } from './base/nodes.ts'
 export type { TlsOptions } from './base/transport.ts'
 export type { Change, Stream, StreamOptions, WatchOptions } from './base/watches.ts'

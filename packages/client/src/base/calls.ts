@@ -4,6 +4,7 @@ import { checkDuration } from './encode.ts'
 import { errorOf, failureOf, resultOf, ServiceError } from './errors.ts'
 import { type FollowOptions, follow } from './event-stream.ts'
 import { ExactlyOnce, type OnceOptions } from './exactly-once.ts'
+import { type Live, LiveValues } from './live.ts'
 import { type CallOptions, holdMsMax } from './messages.ts'
 import type { Node } from './node.ts'
 import type { Nodes, RetryOptions } from './nodes.ts'
@@ -181,6 +182,13 @@ export class ServiceCalls<Types extends Operations = Record<Kind, AnyCalls>> {
   ): Stream<ResultOf<Types['watches'][Name]>>
   watch(name: string, input: unknown, options?: WatchOptions): Stream<unknown> {
     return watch(this.#source(`/watches${this.#prefix}/${name}`), input, options)
+  }
+
+  live(name: string, input: unknown): Live<unknown> {
+    return LiveValues.of(this.nodes).find(
+      this.#request(`/watches${this.#prefix}/${name}`, input),
+      this.#codec,
+    )
   }
 
   events(options?: StreamOptions): Stream<unknown> {

@@ -106,7 +106,7 @@ export class Nodes {
   readonly #given: readonly Node[]
   readonly #problems = new Map<Node, string>()
   #place = 0
-  #isClosed = false
+  readonly #closing = new AbortController()
   /** False until a URL has responded as a node. Until then, they may all be mistyped. */
   #hasMetNode = false
 
@@ -165,7 +165,7 @@ export class Nodes {
       for (;;) {
         // The reason may be the rejection of another command, such as that which has ended a session.
         if (signal?.aborted) throw outcome === 'unknown' ? inDoubt(signal.reason) : signal.reason
-        if (this.#isClosed) throw (retries ?? new Retries()).toError('The client was closed', outcome)
+        if (this.closed.aborted) throw (retries ?? new Retries()).toError('The client was closed', outcome)
         const ended = await this.#attempt(request, policy, endMs, retries)
         outcome = decideOutcome(ended.result, outcome, hasKey(request))
         const response = this.#accept(ended, outcome)
@@ -177,7 +177,7 @@ export class Nodes {
         retries.hasRenewed = isRenewed
         if (ended.result instanceof Silence) retries.awaitLate(ended)
         // An attempt that this client has aborted says nothing about the node.
-        if (verdict !== 'again' && !isRenewed && !signal?.aborted && !this.#isClosed) {
+        if (verdict !== 'again' && !isRenewed && !signal?.aborted && !this.closed.aborted) {
           const rounds = this.#moveOn(ended, verdict === 'elsewhere', retries, policy)
           if (this.#isOver(rounds, retries, startMs, endMs)) return response ?? this.#giveUp(retries, outcome)
           if (!(policy.isUrgent && ended.result instanceof Silence))
@@ -286,8 +286,13 @@ export class Nodes {
     return [...this.#problems].map(([{ url }, problem]) => `${url}: ${problem}`).join('; ')
   }
 
+  /** Fires when the client is closed. */
+  get closed(): AbortSignal {
+    return this.#closing.signal
+  }
+
   close(): void {
-    this.#isClosed = true
+    this.#closing.abort()
     for (const node of this.#given) node.close()
   }
 

@@ -1,6 +1,6 @@
 // Watches and events as their callers see them: whole commands, in order, across any number of connections.
 
-import { follow } from './event-stream.ts'
+import { type FollowOptions, follow } from './event-stream.ts'
 import type { Nodes } from './nodes.ts'
 import type { Request } from './request.ts'
 import type { Codec } from './values.ts'
@@ -20,8 +20,6 @@ export interface Stream<Value> extends AsyncIterableIterator<Value, void> {
 export interface StreamOptions {
   /** Stops the iteration, which then throws the signal's reason. Leaving the loop stops it, too. */
   readonly signal?: AbortSignal | undefined
-  /** Called with the URL of the node when the stream starts, and each time it continues after a lost connection. */
-  onOpen?(url: string): void
 }
 
 export interface WatchOptions<Input = unknown, Value = unknown> extends StreamOptions {
@@ -51,6 +49,17 @@ interface Item {
   readonly data: unknown
 }
 
+/** The items that lead to a position, or one item of a feed. */
+export interface Batch {
+  readonly items: readonly Item[]
+  /** True if the items describe the whole state, and so replace all earlier ones. */
+  readonly isWhole: boolean
+  /** `undefined` in a feed. */
+  readonly position: string | undefined
+  /** The URL that has sent the items. */
+  readonly url: string
+}
+
 export interface Source {
   readonly nodes: Nodes
   readonly codec: Codec
@@ -58,10 +67,10 @@ export interface Source {
 }
 
 export const watch = (source: Source, input: unknown, options: WatchOptions = {}): Stream<unknown> =>
-  toStream((signal) => readWatch(source, input, { ...options, signal }), options.signal)
+  toStream((signal) => readWatch(source, input, options, signal), options.signal)
 
 export const events = (source: Source, options: StreamOptions = {}): Stream<unknown> =>
-  toStream((signal) => readEvents(source, { ...options, signal }), options.signal)
+  toStream((signal) => readEvents(source, signal), options.signal)
 
 /** @param read yields one extra value first, when the stream has started */
 function toStream<Value>(
@@ -101,87 +110,76 @@ function toStream<Value>(
   }
 }
 
-async function* readEvents(source: Source, options: StreamOptions): AsyncGenerator<unknown, void> {
-  let hasStarted = false
-  for await (const items of readItems(source, () => undefined, options)) {
-    if (items === null) continue
+async function* readEvents(source: Source, signal: AbortSignal): AsyncGenerator<unknown, void> {
+  for await (const batch of readBatches(source, (position) => source.request(undefined, position), signal)) {
     // Only with its first position can the stream resume after a lost connection.
-    if (!hasStarted) yield
-    hasStarted = true
-    for (const { data } of items) yield data
+    if (batch?.isWhole) yield
+    for (const { data } of batch?.items ?? []) yield data
   }
 }
 
 async function* readWatch(
   source: Source,
   input: unknown,
-  options: WatchOptions,
+  { onStartOver, resume }: WatchOptions,
+  signal: AbortSignal,
 ): AsyncGenerator<unknown, void> {
-  const { onStartOver, resume } = options
-  const values = new WatchValues()
-  const nextInput = (): unknown => (values.last && resume ? resume(values.last.data) : input)
+  /** Keys of the table, as far as the caller knows. */
+  const keys = new Set<string>()
+  let last: Batch | undefined
   let hasStarted = false
-  for await (const items of readItems(source, nextInput, options)) {
+  const request = (position: string | undefined): Request =>
+    source.request(resume && last?.items[0]?.name === 'item' ? resume(last.items[0].data) : input, position)
+  for await (const batch of readBatches(source, request, signal)) {
     if (!hasStarted) yield
     hasStarted = true
-    if (items?.[0]?.name === 'start-over') {
-      values.isFirst = true
-      onStartOver?.()
-    }
-    yield* values.add(items?.filter(({ name }) => name !== 'start-over') ?? null)
+    if (batch === null) continue
+    if (batch.isWhole && last !== undefined) onStartOver?.()
+    last = batch
+    const values = batch.items.map(({ data }) => data)
+    yield* hasRows(batch) ? [trackKeys(keys, values as Change[], batch.isWhole)] : values
   }
 }
 
-/** Turns the items of a watch into its values. */
-class WatchValues {
-  /** True until the items that describe the current state have arrived. */
-  isFirst = true
-  last: Item | undefined
-  /** Keys of the table, as far as the caller knows. */
-  readonly #keys = new Set<string>()
+/** Only an empty table is described by no item. */
+export const hasRows = ({ items: [first], isWhole }: Batch): boolean =>
+  first === undefined ? isWhole : first.name === 'change'
 
-  add(items: readonly Item[] | null): readonly unknown[] {
-    if (items === null) return []
-    const { isFirst } = this
-    this.isFirst = false
-    this.last = items.at(-1) ?? this.last
-    const values = items.map(({ data }) => data)
-    // Only an empty table has a first position without an item.
-    const isTable = items[0] === undefined ? isFirst : items[0].name === 'change'
-    if (!isTable) return values
-    const changes = isFirst ? this.#addMissedDeletions(values as Change[]) : (values as Change[])
-    for (const { key, after } of changes)
-      if (after === undefined) this.#keys.delete(key)
-      else this.#keys.add(key)
-    return [changes]
-  }
-
-  #addMissedDeletions(rows: readonly Change[]): readonly Change[] {
-    for (const { key } of rows) this.#keys.delete(key)
-    return [...Array.from(this.#keys, (key) => ({ key, after: undefined })), ...rows]
-  }
+/** Updates `keys`, and returns the changes. A whole table is preceded by the deletions that the caller has missed. */
+function trackKeys(keys: Set<string>, rows: readonly Change[], isWhole: boolean): readonly Change[] {
+  if (isWhole) for (const { key } of rows) keys.delete(key)
+  const changes = isWhole ? [...Array.from(keys, (key) => ({ key, after: undefined })), ...rows] : rows
+  for (const { key, after } of changes)
+    if (after === undefined) keys.delete(key)
+    else keys.add(key)
+  return changes
 }
 
 /**
- * Yields `null` whenever a stream opens, and its items each time that they lead to a position. After a lost connection,
- * continues from the last position. The first items describe the current state.
+ * Yields `null` whenever a stream opens, and then its batches. After a lost connection, continues from the last position.
+ *
+ * @param request returns the request for each attempt to open a stream
  */
-async function* readItems(
-  { nodes, codec, request }: Source,
-  input: () => unknown,
-  { signal = new AbortController().signal, onOpen }: StreamOptions,
-): AsyncGenerator<readonly Item[] | null, void> {
-  let position: string | undefined
+export async function* readBatches(
+  { nodes, codec }: Pick<Source, 'nodes' | 'codec'>,
+  request: (position: string | undefined) => Request,
+  signal: AbortSignal,
+  { position, ...options }: FollowOptions & { position?: string | undefined } = {},
+): AsyncGenerator<Batch | null, void> {
   const items: Item[] = []
-  for await (const { event, data, id, node } of follow(nodes, () => request(input(), position), signal)) {
-    if (event === 'open') {
+  let isWhole = false
+  for await (const { event, data, id, node } of follow(nodes, () => request(position), signal, options)) {
+    const { url } = node
+    if (event === 'open' || event === 'start-over') {
       items.length = 0
-      onOpen?.(node.url)
-      yield null
-    } else if (event === 'position') position = id
-    else if (event === 'start-over') items.splice(0, items.length, { name: event, data })
+      isWhole = event === 'start-over' || position === undefined
+      if (event === 'open') yield null
+    } else if (event === 'position') {
+      position = id
+      yield { items: items.splice(0), isWhole, position, url }
+      isWhole = false
+    } else if (event === 'item')
+      yield { items: [{ name: event, data: codec.decode(data) }], isWhole: false, position: undefined, url }
     else if (event !== 'missed') items.push({ name: event, data: codec.decode(data) })
-    // A watch with a feed has no positions, so each of its items stands alone.
-    if (event === 'position' || event === 'item') yield items.splice(0)
   }
 }

@@ -1,0 +1,57 @@
+// What a live value needs no node for. services/quorate/simulation/watch-scenarios.ts tests the rest.
+
+import { createServer } from 'node:http'
+import { setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
+import { test } from 'uvu'
+import { equal, is } from 'uvu/assert'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
+import { connect } from '../connect.ts'
+import type { ServiceTypes } from './calls.ts'
+import { listen } from './stand-in.test-support.ts'
+import type { Change } from './watches.ts'
+
+interface Types extends ServiceTypes {
+  readonly watches: {
+    rows(input: number): readonly Change<{ readonly size: number }>[]
+    pairs(): { key: string; after: number }[]
+  }
+}
+
+type Service = { readonly types?: Types }
+
+test('rows are typed as a map, and other arrays stay arrays', async () => {
+  await using client = connect<Service>('http://127.0.0.1:1')
+  const size: number | undefined = client.live.rows(1).getSnapshot().value?.get('a')?.size
+  const after: number | undefined = client.live.pairs().getSnapshot().value?.[0]?.after
+  equal([size, after], [undefined, undefined])
+})
+
+test('a live value that nobody uses is freed, and one whose subscribe is kept is not', async () => {
+  setFlagsFromString('--expose-gc')
+  const collect: () => void = runInNewContext('gc')
+  await using client = connect<Service>('http://127.0.0.1:1')
+  const unused = new WeakRef(client.live.rows(1))
+  const { subscribe } = client.live.rows(2)
+  await waitUntil(() => {
+    collect()
+    return unused.deref() === undefined
+  }, 'the value is freed')
+  is(client.live.rows(2).subscribe, subscribe)
+})
+
+test('closing the client ends a live value that waits after an error', async () => {
+  const server = createServer((_, response) =>
+    response.writeHead(403).end(JSON.stringify({ error: { code: 'forbidden', message: 'No' } })),
+  )
+  const client = connect<Service>(await listen(server), { webSocket: false })
+  const live = client.live.rows(1)
+  live.subscribe(() => {})
+  await waitUntil(() => live.getSnapshot().error?.code === 'forbidden', 'the watch is rejected')
+  await client.close()
+  await new Promise(setImmediate)
+  is(live.getSnapshot().error?.code, 'unavailable')
+  server.close()
+})
+
+test.run()
