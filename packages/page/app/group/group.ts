@@ -1,17 +1,9 @@
 // State that all parts of the page share, such as the group's status, and hooks for requests to the nodes.
 
 import { computed, effect, signal } from '@preact/signals'
-import type { Identity, ServiceError, Status } from '@quorate/client'
+import type { Identity, LiveSnapshot, ServiceError, Status } from '@quorate/client'
 import { useEffect, useRef, useState } from 'preact/hooks'
-import {
-  type Call,
-  type Follower,
-  isTemporary,
-  type Query,
-  Requests,
-  retryMs,
-  type Watch,
-} from './requests.ts'
+import { type Call, isTemporary, type Query, Requests, retryMs, type Watch } from './requests.ts'
 
 const tokenName = 'quorate-token'
 
@@ -57,28 +49,30 @@ document.addEventListener('visibilitychange', () => {
 /** Keeps `status` and the other signals of this file up to date while the page is shown. */
 export function followGroup(): void {
   const isFollowing = computed(() => isShown.value && tokenWanted.value === null)
-  let heardAtMs = performance.now()
-  setInterval(() => {
-    isDisconnected.value = isFollowing.value && performance.now() - heardAtMs > disconnectedMs
-  }, 1_000)
+  const isLive = signal(false)
+  effect(() => {
+    isDisconnected.value = false
+    if (isLive.value || !isFollowing.value) return undefined
+    const timer = setTimeout(() => {
+      isDisconnected.value = true
+    }, failOverMs)
+    return () => clearTimeout(timer)
+  })
   effect(() => {
     if (!isFollowing.value) return undefined
-    heardAtMs = performance.now()
-    return nodes.follow(
-      ({ admin }) => admin.watch.status,
-      undefined,
-      { open: identify, receive, rejected },
-      statusSilenceMs,
-    )
+    return nodes.follow(({ admin }) => admin.live.status, undefined, receive, statusSilenceMs)
   })
-  function receive(report: Status, url: string): void {
-    heardAtMs = performance.now()
-    isDisconnected.value = false
+  function receive(snapshot: LiveSnapshot<Status>, isFirst: boolean): void {
+    const { value: report, url, error } = snapshot
+    isLive.value = snapshot.isLive
+    if (error !== undefined && !isTemporary(error)) rejected(error)
+    if (!snapshot.isLive || report === undefined) return
+    if (isFirst) identify()
     const before = status.peek()
     if (before !== null && before.node !== report.node)
       notice.value = `The page now uses node ${report.node}.`
     status.value = report
-    nodes.use(url)
+    nodes.use(`${url}`)
     nodes.know(otherUrls(report))
     if (!report.quorum) void nodes.followMajority()
   }
@@ -86,8 +80,8 @@ export function followGroup(): void {
 
 /** A status stream that is silent for this long is opened again. Nodes send the status each second. */
 const statusSilenceMs = 4_000
-/** Time without a status after which `isDisconnected` becomes true. */
-const disconnectedMs = 6_000
+/** The page gets this long to find another node, before `isDisconnected` becomes true. */
+const failOverMs = 3_000
 
 /** Returns the URLs of the other nodes. Those that are ready come first. */
 function otherUrls({ node: own, nodes: reports }: Status): string[] {
@@ -282,23 +276,29 @@ export function useCommand(): Command {
   }
 }
 
-/** Follows a watch while the component and the page are shown, unless the input is `null`. */
+/**
+ * Passes each item of a feed to `receive` while the component and the page are shown, unless the input is `null`.
+ * Returns the error if the nodes reject the watch.
+ *
+ * @param receive `isFirst` is true for the first item of each stream
+ */
 export function useWatch<Input, Value>(
   watch: Watch<Input, Value>,
   input: NoInfer<Input> | null,
-  follower: Follower<Value>,
-): void {
-  const latest = useRef(follower)
-  latest.current = follower
+  receive: (item: Value, isFirst: boolean) => void,
+): ServiceError | undefined {
+  const [error, setError] = useState<ServiceError>()
+  const latest = useRef(receive)
+  latest.current = receive
   const isActive = isShown.value
   useEffect(() => {
     if (input === null || !isActive) return undefined
-    return nodes.follow(watch, input, {
-      open: () => latest.current.open?.(),
-      receive: (value, url) => latest.current.receive(value, url),
-      rejected: (error) => latest.current.rejected?.(error),
+    return nodes.follow(watch, input, ({ value, isLive, error }, isFirst) => {
+      setError(error)
+      if (isLive) latest.current(value as Value, isFirst)
     })
   }, [JSON.stringify(input), isActive])
+  return error
 }
 
 /**
@@ -308,13 +308,11 @@ export function useWatch<Input, Value>(
 export function useNews<Input>(watch: Watch<Input, unknown>, input: NoInfer<Input>, pauseMs = 500): number {
   const [news, setNews] = useState(0)
   const timer = useRef<ReturnType<typeof setTimeout> | undefined>(undefined)
-  useWatch(watch, input, {
-    receive() {
-      timer.current ??= setTimeout(() => {
-        timer.current = undefined
-        setNews((count) => count + 1)
-      }, pauseMs)
-    },
+  useWatch(watch, input, () => {
+    timer.current ??= setTimeout(() => {
+      timer.current = undefined
+      setNews((count) => count + 1)
+    }, pauseMs)
   })
   return news + commandsDone.value
 }

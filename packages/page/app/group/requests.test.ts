@@ -3,10 +3,10 @@
 import { once } from 'node:events'
 import { createServer, type Server, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { ServiceError } from '@quorate/client'
+import { type LiveSnapshot, ServiceError } from '@quorate/client'
 import { test } from 'uvu'
 import { equal, instance, is, match } from 'uvu/assert'
-import { type Follower, Requests } from './requests.ts'
+import { Requests } from './requests.ts'
 
 type Responder = (response: ServerResponse) => unknown
 
@@ -54,8 +54,8 @@ async function stage(responses: { a: Responder[]; b: Responder[] }) {
 
 const get = (requests: Requests) => requests.query(({ store }) => store.query.get, { key: 'x' })
 const put = (requests: Requests) => requests.submit(({ store }) => store.submit.put({ key: 'x', value: '' }))
-const follow = (requests: Requests, follower: Follower<unknown>) =>
-  requests.follow(({ jobs }) => jobs.watch.changes, undefined, follower)
+const follow = (requests: Requests, listener: (snapshot: LiveSnapshot<unknown>, isFirst: boolean) => void) =>
+  requests.follow(({ jobs }) => jobs.live.changes, undefined, listener)
 
 const failureOf = (response: Promise<unknown>): Promise<ServiceError> =>
   response.then(
@@ -63,7 +63,7 @@ const failureOf = (response: Promise<unknown>): Promise<ServiceError> =>
     (error) => error,
   )
 
-/** Follows a stream until it has sent `last`. Returns the calls that the follower received. */
+/** Follows a stream until it has sent `last`. Returns the calls that the listener received. */
 function followUntil(
   last: string,
   requests: Requests,
@@ -71,14 +71,12 @@ function followUntil(
 ): Promise<string[]> {
   const calls: string[] = []
   return new Promise((resolve) => {
-    const end = follow(requests, {
-      open: () => calls.push('open'),
-      receive(data) {
-        calls.push(`${data}`)
-        if (data !== last) return void onEvent()
-        end()
-        resolve(calls)
-      },
+    const end = follow(requests, ({ value, isLive }, isFirst) => {
+      if (!isLive) return
+      calls.push(...(isFirst ? ['open'] : []), `${value}`)
+      if (value !== last) return void onEvent()
+      end()
+      resolve(calls)
     })
   })
 }
@@ -136,7 +134,7 @@ test('a stream without events only restarts', async () => {
   const empty: Responder = (response) =>
     response.writeHead(200, { 'content-type': 'text/event-stream' }).end()
   const { requests } = await stage({ a: [empty], b: [stream('from b')] })
-  equal(await followUntil('from b', requests), ['open', 'open', 'from b'])
+  equal(await followUntil('from b', requests), ['open', 'from b'])
 })
 
 test('if the nodes have too many streams, the stream is opened later', async () => {
@@ -145,11 +143,15 @@ test('if the nodes have too many streams, the stream is opened later', async () 
   equal(await followUntil('later', requests), ['open', 'later'])
 })
 
-test('a stream that is refused for lack of a valid token is not restarted', async () => {
+test('a stream reports that it is rejected for lack of a valid token', async () => {
   const { requests, asked } = await stage({ a: [refuse(401, 'unauthorized')], b: [dead] })
-  const error = await new Promise<ServiceError>((rejected) =>
-    follow(requests, { receive: () => undefined, rejected }),
-  )
+  const error = await new Promise<ServiceError>((resolve) => {
+    const end = follow(requests, ({ error }) => {
+      if (error === undefined) return
+      end()
+      resolve(error)
+    })
+  })
   equal([error.code, asked.length], ['unauthorized', 1])
 })
 

@@ -1,16 +1,17 @@
 // The page's requests and streams. Each of them starts at the node in use, and `@quorate/client` continues it at the
 // other nodes if that one fails.
 
-import { signal } from '@preact/signals'
+import { effect, signal, untracked } from '@preact/signals'
 import {
   type JobsOperations,
+  type Live,
+  type LiveSnapshot,
   type LocksOperations,
   type QueryOptions,
   ServiceError,
   type StoreOperations,
-  type StreamOptions,
 } from '@quorate/client'
-import { askMajority, connectAdmin, connectThrough, Node, Nodes, pause } from '@quorate/client/base'
+import { askMajority, connectAdmin, connectThrough, Node, Nodes } from '@quorate/client/base'
 
 const openClients = (nodes: Nodes) => ({
   admin: connectAdmin(nodes),
@@ -32,10 +33,8 @@ export type Query<Input, Result> = (
   clients: Clients,
 ) => (input: Input, options: QueryOptions) => Promise<Result>
 
-/** Selects a watch, as in `({ jobs }) => jobs.watch.output`. */
-export type Watch<Input, Value> = (
-  clients: Clients,
-) => (input: Input, options: StreamOptions) => AsyncIterable<Value>
+/** Selects a live value, as in `({ jobs }) => jobs.live.output`. */
+export type Watch<Input, Value> = (clients: Clients) => (input: Input) => Live<Value>
 
 /** Returns a query that reads the node's own state, even without a majority. */
 export const stale =
@@ -44,20 +43,10 @@ export const stale =
   (input, options) =>
     query(clients)(input, { ...options, stale: true })
 
-/** Receives the values of a watch. */
-export interface Follower<Value> {
-  /** Called when the stream starts, and each time it restarts. Values can be lost at a restart. */
-  open?(): void
-  /** @param url the node that has sent the value */
-  receive(value: Value, url: string): void
-  /** Called if the nodes reject the stream for good. The stream is then not restarted. */
-  rejected?(error: ServiceError): void
-}
-
 /** Timeout for the start of a response, and then for each further part of it. */
 const responseTimeoutMs = 5_000
 
-/** Pause before a request or stream is repeated after a temporary error. */
+/** Pause before a request is repeated after a temporary error. */
 export const retryMs = 2_000
 
 /** True if the same request can succeed later. */
@@ -69,7 +58,8 @@ export class Requests {
   /** Access token of the user. */
   readonly token
   #others: readonly string[] = []
-  #streams = new AbortController()
+  /** Grows when the streams must restart. */
+  readonly #restarts = signal(0)
   #isSearching = false
   /** The connection to each node, by URL. All calls and streams share it. */
   readonly #nodes = new Map<string, Node>()
@@ -165,54 +155,33 @@ export class Requests {
   }
 
   /**
-   * Sends the values of a watch to `follower`, from whichever node responds. Returns a function that stops the watch.
+   * Reports each snapshot of a live value, from whichever node responds. Returns a function that stops the watch.
    *
+   * @param listener `isFirst` is true for the first item of each stream. Items can be lost between two streams
    * @param silenceMs how long the stream may send nothing. Every node sends something at least every 5 s
    */
   follow<Input, Value>(
     watch: Watch<Input, Value>,
     input: NoInfer<Input>,
-    follower: Follower<Value>,
+    listener: (snapshot: LiveSnapshot<Value>, isFirst: boolean) => void,
     silenceMs = 12_000,
   ): () => void {
-    const end = new AbortController()
-    const open = (options: StreamOptions): AsyncIterable<Value> => {
-      const nodes = this.#openNodes({ silenceMs, deadlineMs: Number.POSITIVE_INFINITY })
-      return watch(openClients(nodes))(input, options)
-    }
-    void this.#follow(open, follower, end.signal)
-    return () => end.abort()
-  }
-
-  async #follow<Value>(
-    open: (options: StreamOptions) => AsyncIterable<Value>,
-    follower: Follower<Value>,
-    end: AbortSignal,
-  ): Promise<void> {
-    let source = ''
-    const onOpen = (url: string): void => {
-      source = url
-      follower.open?.()
-    }
-    while (!end.aborted) {
-      const stream = AbortSignal.any([end, this.#streams.signal])
-      try {
-        for await (const value of open({ signal: stream, onOpen })) {
-          if (stream.aborted) break
-          follower.receive(value, source)
-        }
-      } catch (error) {
-        if (stream.aborted) continue
-        if (!(error instanceof ServiceError)) throw error
-        if (!isTemporary(error)) return follower.rejected?.(error)
-        await pause(retryMs, stream)
+    return effect(() => {
+      void this.#restarts.value
+      const live = watch(openClients(this.#openNodes({ silenceMs })))(input)
+      let wasLive = false
+      const report = (): void => {
+        const snapshot = live.getSnapshot()
+        listener(snapshot, snapshot.isLive && !wasLive)
+        wasLive = snapshot.isLive
       }
-    }
+      untracked(report)
+      return live.subscribe(report)
+    })
   }
 
   #restartStreams(): void {
-    this.#streams.abort()
-    this.#streams = new AbortController()
+    this.#restarts.value = this.#restarts.peek() + 1
   }
 
   #urls(): string[] {

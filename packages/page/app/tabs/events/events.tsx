@@ -1,6 +1,6 @@
 // The tab Events: what has happened in the group, as the node that responds has seen it.
 
-import type { GroupEvent, ServiceError } from '@quorate/client'
+import type { GroupEvent } from '@quorate/client'
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { status, useWatch } from '../../group/group.ts'
@@ -18,14 +18,14 @@ const gapMs = 10_000
 
 export function Events(): JSX.Element {
   const [events, setEvents] = useState<readonly GroupEvent[] | null>(null)
-  const [error, setError] = useState<ServiceError>()
   const [search, setSearch] = useKept('event search', '')
   const [isWarningsOnly, setIsWarningsOnly] = useKept('warnings only', false)
-  useWatch(({ admin }) => admin.watch.timeline, undefined, {
-    receive: ({ isFirst, events: added }) =>
+  const error = useWatch(
+    ({ admin }) => admin.live.timeline,
+    undefined,
+    ({ isFirst, events: added }) =>
       setEvents((old) => [...added.toReversed(), ...(isFirst ? [] : (old ?? []))].slice(0, keptMax)),
-    rejected: setError,
-  })
+  )
   const shown = (events ?? []).filter(
     ({ kind, level, message }) =>
       `${kind} ${message}`.toLowerCase().includes(search.trim().toLowerCase()) &&

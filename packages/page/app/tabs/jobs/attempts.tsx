@@ -23,15 +23,15 @@ interface Output {
 function useOutput(run: number): Output {
   const [output, setOutput] = useState<Output>({ text: '', end: 0 })
   const [isOver, setIsOver] = useState(false)
-  useWatch(({ jobs }) => jobs.watch.output, isOver ? null : { run }, {
-    open() {
-      setOutput({ text: '', end: 0 })
-    },
-    receive(item) {
+  useWatch(
+    ({ jobs }) => jobs.live.output,
+    isOver ? null : { run },
+    (item, isFirst) => {
+      if (isFirst) setOutput({ text: '', end: 0 })
       if (item.type === 'end') setIsOver(true)
       else setOutput(({ text }) => ({ text: (text + item.text).slice(-outputMax), end: item.end }))
     },
-  })
+  )
   return output
 }
 

@@ -27,7 +27,7 @@ export function Jobs(): JSX.Element {
   const [name, job = '', run = ''] = route.value
   const view = viewOf(route.value)
   const List: FunctionComponent<ViewProps> = views[view]
-  const news = useNews(({ jobs }) => jobs.watch.changes, undefined, 1_000)
+  const news = useNews(({ jobs }) => jobs.live.changes, undefined, 1_000)
   return (
     <Split
       back={`#/${view}`}

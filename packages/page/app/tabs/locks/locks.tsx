@@ -25,7 +25,7 @@ const kinds = { locks: 'Locks', sessions: 'Sessions' } as const
 export function Locks(): JSX.Element {
   const kind = route.value[0] === 'sessions' ? 'sessions' : 'locks'
   const name = subject.value
-  const news = useNews(({ locks }) => locks.watch.changes, {}) + (kind === 'sessions' ? leaseNews.value : 0)
+  const news = useNews(({ locks }) => locks.live.changes, {}) + (kind === 'sessions' ? leaseNews.value : 0)
   const [prefix, setPrefix] = useKept('lock search', '')
   // A user with prefixes can see its own sessions, but cannot list any.
   const listed = isRestricted.value ? 'locks' : kind

@@ -207,15 +207,17 @@ function useRecords(filter: Filter, isPaused: boolean): Records {
     forgetStates()
     setReloads((count) => count + 1)
   }
-  useWatch(({ admin }) => admin.watch.log, isPaused ? null : undefined, {
-    receive(news) {
+  useWatch(
+    ({ admin }) => admin.live.log,
+    isPaused ? null : undefined,
+    (news) => {
       if (news.restarted) setRecords(undefined)
       if (news.isFirst || news.restarted) reload()
       sent.current = joined(news.records, sent.current).slice(0, recordsMax)
       setMissed((count) => count + news.missed)
       setRecords((before) => before && withoutOldest(joined(wanted(news.records), before)))
     },
-  })
+  )
   /** Removes the oldest entries from a long list. `more` requests them again. */
   const withoutOldest = (all: readonly LogRecord[]): readonly LogRecord[] => {
     const oldest = all[recordsMax]?.index
