@@ -12,17 +12,10 @@ import {
   StoreClient,
 } from '@quorate/client'
 import { Nodes } from '@quorate/client/base'
-import { playScene, type Scene, type SceneOptions } from './scene.ts'
+import { bothChannels, once, playScene, type Scene, type SceneOptions, scenario } from './scene.ts'
 import type { Simulated } from './service.ts'
+import { watchScenarios } from './watch-scenarios.ts'
 
-/** Plays the script with each of the options. */
-const scenario =
-  (variants: readonly SceneOptions[], script: (scene: Scene) => Promise<void>) => async (): Promise<void> => {
-    for (const options of variants) await playScene(options, script)
-  }
-
-const once: readonly SceneOptions[] = [{}]
-const bothChannels: readonly SceneOptions[] = [{ webSocket: true }, { webSocket: false }]
 const behind = (way: 'balancer' | 'proxies'): SceneOptions[] => bothChannels.map((each) => ({ ...each, way }))
 
 /** Starts a command whose response is lost, and waits until the group has applied it. Returns its later outcome. */
@@ -73,6 +66,8 @@ async function holdAndWatch(scene: Scene) {
 }
 
 export const scenarios: Readonly<Record<string, () => Promise<void>>> = {
+  ...watchScenarios,
+
   'a command whose response is lost is applied once': scenario(bothChannels, async (scene) => {
     const submit = await openLedger(scene)
     const { outcome } = await loseResponse(scene, () => submit.add('a'))

@@ -84,3 +84,12 @@ export function playScene(options: SceneOptions, script: (scene: Scene) => Promi
     },
   )
 }
+
+/** Plays the script with each of the options. */
+export const scenario =
+  (variants: readonly SceneOptions[], script: (scene: Scene) => Promise<void>) => async (): Promise<void> => {
+    for (const options of variants) await playScene(options, script)
+  }
+
+export const once: readonly SceneOptions[] = [{}]
+export const bothChannels: readonly SceneOptions[] = [{ webSocket: true }, { webSocket: false }]

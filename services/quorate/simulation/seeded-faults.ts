@@ -18,6 +18,7 @@ interface SeededFault {
 }
 
 const base = 'packages/client/src/base'
+const machine = 'packages/core/src/machine'
 const dispatch = 'packages/server/src/dispatch'
 
 export const seededFaults: Readonly<Record<string, SeededFault>> = {
@@ -190,5 +191,101 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     changes: [
       { file: 'packages/client/src/locks/commands.ts', text: 'generation + 1', becomes: 'generation' },
     ],
+  },
+  'ignores-old-index-key': {
+    fault: "A changed row's old index key wakes nobody.",
+    scenario: 'each command wakes',
+    changes: [{ file: `${machine}/reads/readers.ts`, text: '...earlier.itemsOf(order, key), ' }],
+  },
+  'ignores-new-index-key': {
+    fault: "A changed row's new index key wakes nobody.",
+    scenario: 'each command wakes',
+    changes: [{ file: `${machine}/reads/readers.ts`, text: ', ...tree.itemsOf(order, key)' }],
+  },
+  'ignores-fields': {
+    fault: 'A changed field of the state wakes nobody.',
+    scenario: 'each command wakes',
+    changes: [{ file: `${machine}/reads/readers.ts`, text: ' || !hasSame(earlier, state, field)' }],
+  },
+  'missing-key-is-no-read': {
+    fault: 'A new row does not wake those who have found it missing.',
+    scenario: 'each command wakes',
+    changes: [
+      {
+        file: `${machine}/tables/table.ts`,
+        text: 'this.#owner.reads?.rows(onlyKey(key))',
+        becomes: 'if (this.#tree.has(key)) this.#owner.reads?.rows(onlyKey(key))',
+      },
+    ],
+  },
+  'size-is-no-read': {
+    fault: 'A new or deleted row does not wake the readers of `size`.',
+    scenario: 'each command wakes',
+    changes: [{ file: `${machine}/tables/table.ts`, text: 'this.#owner.reads?.keys({})' }],
+  },
+  'first-row-is-only-read': {
+    fault: 'A row before the first or after the last wakes nobody.',
+    scenario: 'each command wakes',
+    changes: [
+      {
+        file: `${machine}/tables/table.ts`,
+        text: 'isLast ? { from: pair?.[0] } : { below: pair && onlyKey(pair[0]).below }',
+        becomes: 'pair ? onlyKey(pair[0]) : {}',
+      },
+    ],
+  },
+  'ignores-digest-of-rows': {
+    fault: 'A watch continues from the position of another selection.',
+    scenario: 'a watch follows a refreshed',
+    changes: [
+      {
+        file: `${dispatch}/live-query.ts`,
+        text: 'earlier?.digest === digest && ',
+        becomes: 'earlier !== null && ',
+      },
+    ],
+  },
+  'ignores-digest-of-value': {
+    fault: 'A resumed watch takes it for granted that its client has the right value.',
+    scenario: 'a watch follows a refreshed',
+    changes: [
+      {
+        file: `${dispatch}/live-query.ts`,
+        text: 'earlier?.digest !== now.digest',
+        becomes: 'earlier === null || (!this.#isOpening && earlier.digest !== now.digest)',
+      },
+    ],
+  },
+  'keeps-half-a-list': {
+    fault: 'A client keeps the changes that have arrived before its watch started over.',
+    scenario: 'a reader that stalls',
+    changes: [
+      {
+        file: `${base}/watches.ts`,
+        text: 'items.length = 0',
+        becomes: "if (event === 'open') items.length = 0",
+      },
+    ],
+  },
+  'keeps-rows-after-start-over': {
+    fault: 'A live value keeps its old rows when its watch starts over.',
+    scenario: 'a watch follows a refreshed',
+    changes: [{ file: `${base}/live.ts`, text: 'batch.isWhole ? [] : old', becomes: 'old' }],
+  },
+  'syncs-with-earlier-request': {
+    fault: 'A request that was sent before the call of `sync` counts for it.',
+    scenario: 'after sync',
+    changes: [
+      {
+        file: `${base}/live.ts`,
+        text: 'this.#waiting.push(resolve)',
+        becomes: ';(this.#served ?? this.#waiting).push(resolve)',
+      },
+    ],
+  },
+  'stays-live': {
+    fault: 'A live value that has lost its stream still says that it is live.',
+    scenario: 'a live value says when',
+    changes: [{ file: `${base}/live.ts`, text: 'requests++ > 0', becomes: 'false' }],
   },
 }

@@ -1,15 +1,16 @@
-// The three services of `quorate` beside a user's own, in two builds.
+// The three services of `quorate` beside two of a user's own, in two builds.
 
 import { jobService } from '@quorate/jobs'
 import { lockService } from '@quorate/locks'
 import { combineServices } from '@quorate/server'
 import { storeService } from '@quorate/store'
 import type { SimulatedCaller, SimulatedRun } from '@quorate/testkit'
+import { board } from './board.ts'
 import { createLedgers } from './ledger.ts'
 
 export function createBuilds(task: Parameters<typeof createLedgers>[0]) {
   const { v1, v2 } = createLedgers(task)
-  const parts = { locks: lockService, store: storeService, jobs: jobService({ kinds: ['handler'] }) }
+  const parts = { locks: lockService, store: storeService, jobs: jobService({ kinds: ['handler'] }), board }
   const previous = combineServices({ name: 'simulated', version: 1, parts: { ...parts, ledger: v1 } })
   return {
     previous,

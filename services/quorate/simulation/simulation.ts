@@ -3,6 +3,7 @@
 //   npm run simulate:services -- --seeds 1000
 
 import { simulateService } from '@quorate/testkit'
+import { createBoardWorkload } from './board-callers.ts'
 import { createJobWorkload } from './job-callers.ts'
 import { createLedgerWorkload } from './ledger-callers.ts'
 import { createLockWorkload } from './lock-callers.ts'
@@ -11,14 +12,18 @@ import { createStoreWorkload } from './store-callers.ts'
 
 export default function play({ seed }: { readonly seed: number }) {
   const ledger = createLedgerWorkload()
+  const board = createBoardWorkload()
   // Most runs have one workload, which keeps them short. The faults then hit each of its callers more often.
-  const all = [ledger, createStoreWorkload(), createLockWorkload(), createJobWorkload()]
+  const all = [ledger, createStoreWorkload(), createLockWorkload(), createJobWorkload(), board]
   const workloads =
     seed % 9 === 0 ? all : all.filter((_, place) => place === Math.floor(seed / 2) % all.length)
   const { service, previous } = createBuilds(ledger.task)
   return simulateService(service, {
     seed,
     previous,
+    // With a short history, slow readers must start over.
+    ...(workloads[0] === board && seed % 3 > 0 && { node: { history: { entriesMax: 32 } } }),
+    onStart: ({ replica }) => workloads.includes(board) && board.follow(replica),
     callers: Object.assign({}, ...workloads.map(({ callers }) => callers)),
     // A few seeds may call `open` only in the older version, which forbids it.
     neverSucceeds: ['ledger/refuse', 'ledger/addAndGive', 'ledger/open'],

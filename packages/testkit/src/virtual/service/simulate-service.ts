@@ -69,7 +69,8 @@ export interface SimulatedRun {
   count(event: string): void
 }
 
-export interface SimulateServiceOptions<S extends AnyService> extends Pick<ServiceClusterOptions, 'node'> {
+export interface SimulateServiceOptions<S extends AnyService>
+  extends Pick<ServiceClusterOptions, 'node' | 'onStart'> {
   readonly seed: number
   /** By name. Each is an identity, and has its own process. */
   readonly callers: Readonly<Record<string, SimulatedCaller<S>>>
@@ -113,11 +114,14 @@ export async function simulateService<S extends AnyService>(
   const failureDetectionMs = new Random(seed).pick(failureDetectionsMs)
   const first = previous !== undefined && seed % 2 === 1 ? previous : service
   const outcomes = new Outcomes()
-  const onStart: ServiceClusterOptions['onStart'] = ({ replica }, nodeid) =>
+  const onStart: ServiceClusterOptions['onStart'] = (started, nodeid) => {
+    const { replica } = started
+    options.onStart?.(started, nodeid)
     outcomes.follow(replica, (state) => {
       const violation = replica.version === service.machine.version && options.invariant?.(state as never)
       if (violation) void Promise.reject(new Error(`The invariant fails on node ${nodeid}: ${violation}`))
     })
+  }
   let trace: readonly string[] = []
   try {
     return await ServiceCluster.run<Machine, SimulationResult>(
