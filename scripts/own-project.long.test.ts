@@ -159,7 +159,7 @@ test("the simulation of the testkit's README passes under node:test and vitest, 
   await shell('npx quorate-simulate simulation.ts --seed 7', src)
 
   const file = join(src, 'simulation.ts')
-  writeFileSync(file, readFileSync(file, 'utf8').replace('seats.size > 16', 'seats.size > 2'))
+  writeFileSync(file, readFileSync(file, 'utf8').replace('.length > 8', '.length > 1'))
   const failed = await vitest('forks')
   is(failed.end, 1)
   const [, seed = ''] = /--seed (\d+)/.exec(failed.errors) ?? []

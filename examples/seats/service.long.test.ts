@@ -3,7 +3,7 @@ import { DevGroup } from '@quorate/server'
 import { MachineStage } from '@quorate/testkit'
 import { SignJWT } from 'jose'
 import { test } from 'uvu'
-import { equal, is } from 'uvu/assert'
+import { equal } from 'uvu/assert'
 import { machine, seatService } from './service.ts'
 
 const secret = Buffer.from('a secret of at least thirty-two bytes')
@@ -26,9 +26,10 @@ test('a hold expires, unless the seat is being paid', () => {
   for (const seat of ['A1', 'A2']) ann.hold(seat)
   ann.buy('A2')
   stage.advance(600_000)
-  equal([...stage.state.seats], [['A2', { holder: 'user:ann', status: 'paying' }]])
+  const listTaken = () => [...stage.state.seats].filter(([, { status }]) => status !== 'free')
+  equal(listTaken(), [['A2', { holder: 'user:ann', status: 'paying' }]])
   stage.endEffect('A2', { status: 'done', result: false })
-  is(stage.state.seats.size, 0)
+  equal(listTaken(), [])
 })
 
 test("users buy seats with their JWTs, and cannot buy each other's", async () => {
@@ -54,8 +55,8 @@ test("users buy seats with their JWTs, and cannot buy each other's", async () =>
   ]
   equal(await Promise.all(attempts.map(codeOf)), ['taken', 'not-held', 'unauthorized', 'done'])
   for await (const seats of ann.watch.mine()) {
-    if (seats[0]?.status !== 'sold') continue
-    equal(seats, [{ seat: 'A1', status: 'sold' }])
+    if (seats[0]?.after?.status !== 'sold') continue
+    equal(seats, [{ key: 'A1', after: { holder: 'user:ann', status: 'sold' } }])
     break
   }
   equal([charged, await bob.query.isFree('A1')], [['user:ann'], false])

@@ -9,13 +9,16 @@ import { z } from 'zod'
 const holdMs = 600_000
 const seatsPerUserMax = 8
 
-const seatName = z.string().regex(/^[A-Z]\d{1,2}$/)
-const status = z.enum(['held', 'paying', 'sold'])
+const seatNames = [...'ABCDE'].flatMap((row) => [...'12345678'].map((number) => row + number))
+const seatName = z.enum(seatNames)
 
 interface Seat {
-  readonly holder: string
-  readonly status: z.infer<typeof status>
+  /** Missing while the seat is free. */
+  readonly holder?: string
+  readonly status: 'free' | 'held' | 'paying' | 'sold'
 }
+
+const free: Seat = { status: 'free' }
 
 interface Order {
   readonly seat: string
@@ -32,16 +35,20 @@ function nameOf(caller: Caller | null): string {
 export const machine = defineMachine({
   name: 'seats',
   version: 1,
-  initial: () => ({ seats: new Table<Seat>().indexedBy({ holder: (seat) => seat.holder }) }),
+  initial: () => ({
+    seats: new Table<Seat>(seatNames.map((name) => [name, free])).indexedBy({
+      holder: (seat) => seat.holder,
+      status: (seat) => seat.status,
+    }),
+  }),
   rejections: ['no-caller', 'taken', 'too-many', 'not-held'],
-  timers: { expire: ({ seats }, seat: string) => void seats.delete(seat) },
+  timers: { expire: ({ seats }, seat: string) => void seats.set(seat, free) },
   effects: {
     charge: {
       done({ seats }, { seat, holder }: Order, outcome: EffectOutcome<boolean>) {
         // Without a response, the user may have paid. The seat then stays reserved until somebody has checked.
         if (outcome.status !== 'done') return
-        if (outcome.result) seats.set(seat, { holder, status: 'sold' })
-        else seats.delete(seat)
+        seats.set(seat, outcome.result ? { holder, status: 'sold' } : free)
       },
     },
   },
@@ -49,7 +56,7 @@ export const machine = defineMachine({
   reducers: {
     hold({ seats }, seat, ctx) {
       const holder = nameOf(ctx.caller)
-      if (seats.has(seat)) throw ctx.rejection('taken', `${seat} is taken`)
+      if (seats.get(seat)?.status !== 'free') throw ctx.rejection('taken', `${seat} is taken`)
       if ([...seats.where('holder', holder)].length >= seatsPerUserMax)
         throw ctx.rejection('too-many', `You can have ${seatsPerUserMax} seats`)
       seats.set(seat, { holder, status: 'held' })
@@ -94,11 +101,17 @@ export const seatService = ({ secret, charge }: Environment) =>
       hold: { role: 'client', result: z.date().describe('When the hold expires') },
       buy: { role: 'client', result: z.void() },
     },
-    queries: { isFree: query(seatName, ({ seats }, seat) => !seats.has(seat), { result: z.boolean() }) },
+    queries: {
+      isFree: query(seatName, ({ seats }, seat) => seats.get(seat)?.status === 'free', {
+        result: z.boolean(),
+      }),
+    },
     watches: {
-      mine: ({ seats }, _, caller) =>
-        [...seats.where('holder', caller.name)].map(([seat, { status }]) => ({ seat, status })),
+      free: ({ seats }) => seats.where('status', 'free'),
+      mine: ({ seats }, _, caller) => seats.where('holder', caller.name),
     },
     perform: { charge: (order, { signal }) => charge(order, signal) },
     concurrency: { charge: 4 },
   })
+
+export type SeatService = ReturnType<typeof seatService>

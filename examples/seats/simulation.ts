@@ -17,7 +17,7 @@ export default function play({ seed }: { seed: number }) {
         .setExpirationTime('20s')
         .sign(secret),
     async act({ client, random }) {
-      const seat = `A${random.below(20)}`
+      const seat = `${random.pick(['A', 'B', 'C'])}${1 + random.below(8)}`
       await client.submit.hold(seat)
       await client.submit.buy(seat)
       bought.set(seat, `user:${sub}`)
@@ -27,7 +27,8 @@ export default function play({ seed }: { seed: number }) {
     seed,
     callers: { ann: user('ann'), bob: user('bob') },
     faults: ['crash'],
-    invariant: ({ seats }) => seats.size > 16 && 'a user has more than eight seats',
+    invariant: ({ seats }) =>
+      [...seats.where('holder', 'user:ann')].length > 8 && 'a user has more than eight seats',
     check({ seats }) {
       for (const [seat, holder] of bought) assert.deepEqual(seats.get(seat), { holder, status: 'sold' })
     },

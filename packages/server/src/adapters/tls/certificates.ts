@@ -80,7 +80,7 @@ export async function certifyNode(
     extensions: [
       new ExtendedKeyUsageExtension([ExtendedKeyUsage.serverAuth]),
       new SubjectAlternativeNameExtension(
-        names.map((value) => ({ type: isIP(value) ? 'ip' : 'dns', value })),
+        names.map((value) => ({ type: isIP(value) ? 'ip' : 'dns', value }) as const),
       ),
     ],
   })

@@ -1,0 +1,26 @@
+import type { Connection, Live } from '@quorate/client'
+import { useSyncExternalStore } from 'react'
+import type { SeatService } from '../service.ts'
+
+const useLive = <Value,>(live: Live<Value>) => useSyncExternalStore(live.subscribe, live.getSnapshot)
+
+export function Seats({ client }: { client: Connection<SeatService> }) {
+  const free = useLive(client.live.free())
+  const mine = useLive(client.live.mine())
+  const isLive = free.isLive && mine.isLive
+  const { hold, buy } = client.submit
+  const button = (submit: (seat: string) => Promise<unknown>, seat: string, label: string) => (
+    <button key={seat} type="button" onClick={() => submit(seat).catch(alert)}>
+      {label}
+    </button>
+  )
+  return (
+    <fieldset disabled={!isLive}>
+      <p role="status">{isLive ? 'Live' : ((free.error ?? mine.error)?.message ?? 'Connecting …')}</p>
+      <h2>Free seats</h2>
+      {[...(free.value ?? [])].map(([seat]) => button(hold, seat, seat))}
+      <h2>Your seats</h2>
+      {[...(mine.value ?? [])].map(([seat, { status }]) => button(buy, seat, `${seat}: ${status}`))}
+    </fieldset>
+  )
+}
