@@ -21,6 +21,8 @@ const node = await openNode(service, {
   transport: new MemoryNetwork({ nodes: [1] }).node(1),
   voters: [1],
   limits: { deadlineMs: 60_000 },
+  // The default follows from the heap, and so from the host. This one is that of a heap of about 340 MB.
+  backlogBytesMax: 48 * 2 ** 20,
   history: { entriesMax: keptEntries },
   log: null,
 })
