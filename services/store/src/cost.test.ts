@@ -6,7 +6,7 @@ import { test } from 'uvu'
 import { equal, is, ok, throws } from 'uvu/assert'
 import { Revision } from './machine/changes.ts'
 import { sweep } from './machine/compaction.ts'
-import { type StoreReplica, store } from './machine/machine.ts'
+import { store } from './machine/machine.ts'
 import type { RangeQuery } from './machine/reads.ts'
 import { initialState, oneKey } from './machine/state.ts'
 import { type Comparison, inspect, type Operation, readResult } from './machine/transactions.ts'
@@ -80,7 +80,8 @@ test('a watch finds the previous value of a key only once, however often a trans
       return state.changes.get(position)
     },
   }
-  const watches = new Watches({ state: { ...state, changes }, subscribe() {} } as unknown as StoreReplica)
+  const replica = { state: { ...state, changes }, subscribe() {} }
+  const watches = new Watches({ replica, waits: { track: () => ({ wait: null }) } } as never)
   const news = watches.open({ ranges: [all], from: 3, withPrevious: true, wake() {} }).next()
   equal(
     news?.type === 'events' && news.events.map(({ before }) => `${before?.value}`),

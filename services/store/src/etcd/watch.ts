@@ -53,8 +53,8 @@ const noWatch = -1
 /** Time between two notices of progress for a quiet watch that has asked for them, in milliseconds. */
 const progressMs = 5_000
 
-/** Estimated memory of a watcher, apart from its range. */
-const watcherBytes = 1_000
+/** Estimated memory of a watcher, apart from the copies of its range. */
+const watcherBytes = 2_000
 
 export function watchMethods(etcd: Etcd): Methods {
   const quota = new Quota(
@@ -140,7 +140,7 @@ class WatchStream {
       return this.#reject('mvcc: watcher range is empty')
     const id = toBigInt(request.watch_id) || this.#chooseId()
     if (this.#watchers.has(id)) return this.#reject('mvcc: duplicate watch ID provided on the WatchStream')
-    const giveBack = this.#count(watcherBytes + range.from.length + (range.below?.length ?? 0))
+    const giveBack = this.#count(watcherBytes + 4 * JSON.stringify(range).length)
     const from = toNumber(request.start_revision) || store.watches.state.revision + 1
     const skips = {
       puts: request.filters.includes(filters.noPut),

@@ -64,7 +64,7 @@ export class KeyValueStore {
 
   constructor(node: StoreNode) {
     this.node = node
-    this.watches = new Watches(node.replica)
+    this.watches = new Watches(node)
   }
 
   /** Runs a transaction. One without puts and deletions in any branch is a read, and does not enter the log. */

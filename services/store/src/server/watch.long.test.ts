@@ -76,7 +76,7 @@ test('a previous value is from the revision before, however often a transaction 
   const caller = { name: 'ann', hasShare: false }
   for (const success of [[put('old')], [remove, put('new'), remove]])
     await replica.submit.transact({ comparisons: [], success, failure: [], caller })
-  const watches = new Watches(replica)
+  const watches = new Watches(group.node(1).service)
   const news = watches.open({ ranges: [{ from: 'a' }], from: 3, withPrevious: true, wake() {} }).next()
   watches.close()
   ok(news?.type === 'events')

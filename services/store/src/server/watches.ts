@@ -1,16 +1,16 @@
 // Watches. Each reads the table of changes from its own revision on, and only when its client can take more. So a slow
 // client costs no memory, and misses nothing unless a compaction overtakes it.
 //
-// A watch that has read everything is idle. For idle watches, the node reads each new change only once, and wakes those
-// that it concerns.
+// A watch that has read everything is idle. It waits for a change of its ranges in the tables of keys, as any call that
+// has read them does. So the changes of other keys cost it nothing.
 
+import type { ServiceNode } from '@quorate/server'
 import { sizeOfChange } from '../machine/changes.ts'
-import type { StoreReplica } from '../machine/machine.ts'
+import type { store } from '../machine/machine.ts'
 import { type KeyValue, readPrevious, toVersion, type Version } from '../machine/reads.ts'
 import {
   type Change,
   contains,
-  isOneKey,
   type Key,
   type KeyRange,
   type Position,
@@ -48,17 +48,29 @@ const readMax = 2_000
 /** Bytes after which `next` takes no further revision. */
 const batchBytes = 64 * 1024
 
+type Node = Pick<ServiceNode<typeof store>, 'replica' | 'waits'>
+
+/** The idle watches with equal ranges. They share a wait, because thousands may follow one key. */
+interface IdleGroup {
+  readonly id: string
+  readonly watches: Set<Watch>
+  /** `null` if they wait for the next `state` of `Watches`, whatever changes. */
+  readonly wait: ReturnType<Node['waits']['track']>['wait'] | null
+}
+
+/** Id of the group without a wait. */
+const anyChange = ''
+
 export class Watches {
   readonly close: () => void
+  readonly #node: Node
+  readonly #idle = new Map<string, IdleGroup>()
   #state: StoreState
-  /** Idle watches of a single key, by this key. */
-  readonly #ofKeys = new Map<Key, Set<Watch>>()
-  /** All other idle watches. */
-  readonly #ofRanges = new Set<Watch>()
 
-  constructor(replica: StoreReplica) {
-    this.#state = replica.state
-    this.close = replica.subscribe(
+  constructor(node: Node) {
+    this.#node = node
+    this.#state = node.replica.state
+    this.close = node.replica.subscribe(
       (state) => state,
       (state) => this.#advance(state),
     )
@@ -70,56 +82,70 @@ export class Watches {
   }
 
   open(options: WatchOptions): Watch {
-    const [first, second] = options.ranges
-    const key = first !== undefined && second === undefined && isOneKey(first) ? first.from : null
-    return new Watch(this, options, (watch, isIdle) => {
-      const idle = key === null ? this.#ofRanges : (this.#ofKeys.get(key) ?? new Set())
-      if (isIdle) idle.add(watch)
-      else idle.delete(watch)
-      if (key === null) return
-      if (idle.size === 0) this.#ofKeys.delete(key)
-      else this.#ofKeys.set(key, idle)
-    })
+    return new Watch(this, options)
+  }
+
+  /** Only `Watch` calls this, when it has read all of `state`. */
+  join(watch: Watch, rangesId: string, ranges: readonly KeyRange[]): IdleGroup {
+    // A wait would miss the changes between the two states.
+    const id = this.#node.replica.state === this.#state ? rangesId : anyChange
+    const known = this.#idle.get(id)
+    const group = known === undefined || known.wait?.isOver ? this.#createGroup(id, ranges) : known
+    group.watches.add(watch)
+    return group
+  }
+
+  /** Only `Watch` calls this. */
+  leave(watch: Watch, group: IdleGroup): void {
+    group.watches.delete(watch)
+    if (group.watches.size > 0) return
+    group.wait?.cancel()
+    if (this.#idle.get(group.id) === group) this.#idle.delete(group.id)
+  }
+
+  #createGroup(id: string, ranges: readonly KeyRange[]): IdleGroup {
+    // A key that is put and then deleted leaves a trace only in `deleted`.
+    const read = ({ keys, deleted }: StoreState): void => {
+      for (const { from, below } of ranges) for (const table of [keys, deleted]) table.range({ from, below })
+    }
+    const wait = id === anyChange ? null : this.#node.waits.track(read, () => this.#wake(group)).wait
+    const group = { id, watches: new Set<Watch>(), wait }
+    this.#idle.set(id, group)
+    return group
+  }
+
+  /** The watches skip the revisions that did not concern them. Otherwise, a compaction of these would cancel them. */
+  #wake({ watches, wait }: IdleGroup): void {
+    const unchanged = wait === null ? undefined : this.#node.replica.history.at(wait.index)
+    for (const watch of [...watches]) watch.wakeAfter(unchanged?.revision ?? 0)
   }
 
   #advance(state: StoreState): void {
-    const { revision } = this.#state
+    // After an import, a force or a restore, each watch must find that it was compacted, even if its keys are unchanged.
+    const hasJumped = state.intact > this.#state.revision + 1
     this.#state = state
-    if (state.revision === revision || this.#ofKeys.size + this.#ofRanges.size === 0) return
-    const from = positionAt(revision + 1)
-    // After a long pause or a snapshot, each watch finds its own way, in its client's turns.
-    if (
-      state.intact > revision + 1 ||
-      state.changes.count({ from }) * (1 + this.#ofRanges.size / 100) > readMax
-    ) {
-      for (const idle of [this.#ofRanges, ...this.#ofKeys.values()])
-        for (const watch of idle) watch.wakeAt(revision + 1)
-      return
-    }
-    for (const [position, { key }] of state.changes.range({ from })) {
-      for (const watch of this.#ofKeys.get(key) ?? []) watch.wakeAt(revisionAt(position))
-      for (const watch of this.#ofRanges) if (watch.concerns(key)) watch.wakeAt(revisionAt(position))
-    }
+    const groups = hasJumped ? [...this.#idle.values()] : [this.#idle.get(anyChange)]
+    for (const group of groups) for (const watch of [...(group?.watches ?? [])]) watch.wakeAfter(0)
   }
 }
 
 export class Watch {
   readonly #watches: Watches
   readonly #options: WatchOptions
-  readonly #noteIdle: (watch: Watch, isIdle: boolean) => void
+  readonly #rangesId: string
   /** The store's `compacted` when the watch started. */
   readonly #compacted: number
   /** Next revision to read. It stays behind while the watch is idle. */
   #next: number
   /** After a fragment, the first change of `#next` that is unread. */
   #within: Position | null = null
-  #status: 'reading' | 'idle' | 'closed' = 'reading'
+  #status: 'reading' | IdleGroup | 'closed' = 'reading'
 
   /** Only `Watches` calls this. */
-  constructor(watches: Watches, options: WatchOptions, noteIdle: (watch: Watch, isIdle: boolean) => void) {
+  constructor(watches: Watches, options: WatchOptions) {
     this.#watches = watches
     this.#options = options
-    this.#noteIdle = noteIdle
+    this.#rangesId = JSON.stringify(options.ranges)
     this.#compacted = watches.state.compacted
     this.#next = options.from
   }
@@ -129,7 +155,8 @@ export class Watch {
    * of progress.
    */
   get progress(): number | null {
-    return this.#status === 'idle' ? this.#watches.state.revision : null
+    const isIdle = typeof this.#status === 'object' && this.#status.wait?.isOver !== true
+    return isIdle ? this.#watches.state.revision : null
   }
 
   /**
@@ -148,7 +175,8 @@ export class Watch {
       return { type: 'compacted', compacted: state.compacted }
     }
     const events = this.#read(state, oldest, bytesMax)
-    if (this.#next > state.revision) this.#setStatus('idle')
+    if (this.#next > state.revision)
+      this.#status = this.#watches.join(this, this.#rangesId, this.#options.ranges)
     else if (events.length === 0) setImmediate(this.#options.wake)
     return events.length === 0 ? null : { type: 'events', events, isFragment: this.#within !== null }
   }
@@ -157,13 +185,14 @@ export class Watch {
     this.#setStatus('closed')
   }
 
-  concerns(key: Key): boolean {
+  #concerns(key: Key): boolean {
     return this.#options.ranges.some((range) => contains(range, key))
   }
 
-  /** Only `Watches` calls this. No revision since the watch became idle concerns it, up to this one. */
-  wakeAt(revision: number): void {
-    this.#next = Math.max(this.#next, revision)
+  /** Only `Watches` calls this. No revision since the watch became idle concerns it, up to and including this one. */
+  wakeAfter(revision: number): void {
+    if (typeof this.#status !== 'object') return
+    this.#next = Math.max(this.#next, revision + 1)
     this.#setStatus('reading')
     this.#options.wake()
   }
@@ -184,7 +213,7 @@ export class Watch {
       if (isFirst && (totals.changes >= readMax || totals.bytes >= batchBytes)) return events
       if (isFirst) complete = events.length
       totals.changes += 1
-      if (!this.concerns(change.key) || (change.value === null ? skips?.deletions : skips?.puts)) continue
+      if (!this.#concerns(change.key) || (change.value === null ? skips?.deletions : skips?.puts)) continue
       // As in etcd, a put that creates a key has no previous value, even if its transaction has deleted the key first.
       const hasPrevious = withPrevious && modRevision > oldest && change.createRevision !== modRevision
       const before = hasPrevious ? readBefore(state, change, position, befores) : undefined
@@ -201,9 +230,9 @@ export class Watch {
     return events
   }
 
-  #setStatus(status: 'reading' | 'idle' | 'closed'): void {
+  #setStatus(status: 'reading' | 'closed'): void {
+    if (typeof this.#status === 'object') this.#watches.leave(this, this.#status)
     this.#status = status
-    this.#noteIdle(this, status === 'idle')
   }
 }
 

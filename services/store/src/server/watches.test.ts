@@ -1,0 +1,79 @@
+// When an idle watch wakes, and where it continues.
+
+import { setImmediate as turn } from 'node:timers/promises'
+import { MemoryNetwork } from '@quorate/core'
+import { type OpenNode, openNode } from '@quorate/server'
+import { suite } from 'uvu'
+import { equal, is } from 'uvu/assert'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
+import type { store } from '../machine/machine.ts'
+import { oneKey, withPrefix } from '../machine/state.ts'
+import type { Operation } from '../machine/transactions.ts'
+import { storeService } from './service.ts'
+import { patient } from './three-nodes.test-support.ts'
+import { Watches } from './watches.ts'
+
+const test = suite('idle watches')
+const caller = { name: 'ann', hasShare: false }
+let node: OpenNode<typeof store>
+let watches: Watches
+
+test.before.each(async () => {
+  const transport = new MemoryNetwork({ nodes: [1] }).node(1)
+  node = await openNode(storeService, { ...patient, group: 'g', transport, voters: [1] })
+  await node.replica.ready()
+  watches = new Watches(node.service)
+})
+test.after.each(() => node.close())
+
+const put = (key: string): Operation => ({ type: 'put', key, value: Buffer.from('x'), lease: null })
+const remove = (key: string): Operation => ({ type: 'delete', range: oneKey(key) })
+
+async function transact(...success: Operation[]): Promise<void> {
+  await node.replica.submit.transact({ comparisons: [], success, failure: [], caller })
+  await turn()
+}
+
+function openIdle(prefix: string) {
+  const wakes: string[] = []
+  const from = watches.state.revision + 1
+  const watch = watches.open({ ranges: [withPrefix(prefix)], from, wake: () => wakes.push(prefix) })
+  is(watch.next(), null)
+  const read = (): unknown => {
+    const news = watch.next()
+    return news?.type === 'events'
+      ? news.events.map(({ key, modRevision }) => `${key} ${modRevision}`)
+      : news?.type
+  }
+  return { watch, wakes, read }
+}
+
+test('a watch wakes once for its own changes, and never for others or their compaction', async () => {
+  const [own, twin, closed] = [openIdle('a/'), openIdle('a/'), openIdle('a/')]
+  closed.watch.close()
+  for (const key of ['a', 'a0', 'b']) await transact(put(key))
+  await node.replica.submit.compact({ revision: 4 })
+  await waitUntil(() => watches.state.intact === 4)
+  equal([own.wakes, own.watch.progress], [[], 4])
+  for (const key of ['a/1', 'a/2']) await transact(put(key))
+  for (const { wakes, watch, read } of [own, twin])
+    equal([wakes, watch.progress, read()], [['a/'], null, ['a/1 5', 'a/2 6']])
+  equal(closed.wakes, [])
+})
+
+test('a watch sees a key that one transaction puts and deletes', async () => {
+  const { wakes, read } = openIdle('a')
+  for (const revision of [2, 3]) {
+    await transact(put('a'), remove('a'))
+    equal([wakes.splice(0), read()], [['a'], [`a ${revision}`, `a ${revision}`]])
+  }
+})
+
+test('an import cancels a watch, even if it has none of its keys', async () => {
+  const { wakes, read } = openIdle('a')
+  await node.replica.submit.import({ revision: 100, leaseOwner: 'ann', leases: [], keys: [], caller })
+  await turn()
+  equal([wakes, read()], [['a'], 'compacted'])
+})
+
+test.run()
