@@ -420,6 +420,7 @@ export interface StoreOperations {
     checkRoom(input: {
       readonly keys: number
       readonly bytes: number
+      readonly keyBytes?: number | undefined
       readonly leases?: number | undefined
       readonly replaces?: string | undefined
     }): undefined

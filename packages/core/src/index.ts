@@ -28,6 +28,7 @@ export type {
   When,
 } from './machine/context.ts'
 export { isCron, type MissedRuns } from './machine/cron/cron.ts'
+export { estimateRowBytes } from './machine/data/size.ts'
 export { declareEvents, type EventDeclaration } from './machine/declare-events.ts'
 export {
   type Commands,
@@ -59,6 +60,7 @@ export type { Idempotency } from './machine/idempotency.ts'
 export type { Schema } from './machine/input-schemas.ts'
 export type { DrainEnd } from './machine/nodes.ts'
 export type { PendingCall, PendingEffect, PendingTimer } from './machine/pending-work.ts'
+export { estimateTimerBytes, shareMemory } from './machine/quotas.ts'
 export { isRejection, type RejectionCodeOf, type ReservedRejectionCode } from './machine/rejections.ts'
 export type { StateMemory } from './machine/replicated-state.ts'
 export type { GroupMember, MembershipChange } from './machine/sessions.ts'

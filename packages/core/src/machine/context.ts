@@ -82,6 +82,8 @@ export interface Context<
    * `memory-full`. Timers and `done` are never rejected, so those that keep adding data must check this.
    */
   readonly isMemoryFull: boolean
+  /** The group's limit for its state, in bytes (R10.11). It may be infinite while the state has less than 1 % of it. */
+  readonly stateBytesMax: number
   /**
    * Lets this command add to the state even if the memory is full. Call it in deletions that leave a tombstone, and in
    * other commands that recovery needs. Clients must not be able to repeat this growth without end.
@@ -413,6 +415,10 @@ export class EntryContext implements Context {
   /** Estimated memory of the state (R10.11). */
   get bytes(): number {
     return this.#options.application.bytes + this.timers.bytes + this.effects.bytes
+  }
+
+  get stateBytesMax(): number {
+    return this.effects.nodes.stateBytesMax
   }
 
   get isMemoryFull(): boolean {

@@ -3,7 +3,7 @@ import { estimateBytes } from './data/size.ts'
 import { EntryHash } from './tables/table-tree.ts'
 
 /** Estimated memory with which this map and the queues of its owner refer to a value. */
-const entryBytes = 100
+export const entryBytes = 100
 
 /**
  * A map of immutable values with a hash of all of them. A replica takes a digest every second (R13.6), so the hash must

@@ -1,4 +1,12 @@
-import type { Machine as AnyMachine, Caller, EffectOutcome, EventOf, Process, StateOf } from '@quorate/core'
+import type {
+  Machine as AnyMachine,
+  Caller,
+  EffectOutcome,
+  EventOf,
+  Process,
+  StateMemory,
+  StateOf,
+} from '@quorate/core'
 import type { LeaveReason } from '@quorate/core/ports'
 import {
   commandFailed,
@@ -122,6 +130,11 @@ export class MachineStage<M extends AnyMachine> {
     }
   }
 
+  /** The estimated size of the state, and its limit. */
+  get memory(): StateMemory {
+    return this.#replicated.memory
+  }
+
   /** Cluster time in ms since 1970. */
   get nowMs(): number {
     return this.#nowMs
@@ -226,7 +239,11 @@ export class MachineStage<M extends AnyMachine> {
 
   /** Lets the memory count as full, whatever the size of the state, or ends this. */
   setMemoryFull(isFull: boolean): void {
-    const stateBytesMax = isFull ? 0 : Number.MAX_SAFE_INTEGER
+    this.setStateBytesMax(isFull ? 0 : Number.MAX_SAFE_INTEGER)
+  }
+
+  /** Sets the group's limit for its state, in bytes. At first, a stage has none. */
+  setStateBytesMax(stateBytesMax: number): void {
     this.#submit(this.#nodeids[0] as number, '$report', {
       failureDetectionMs: 0,
       isStopping: false,

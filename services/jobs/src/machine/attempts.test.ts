@@ -276,8 +276,8 @@ test('the runs of a deleted job end, and leave no record', () => {
   )
   jobs.fail(2)
   jobs.fail(3)
-  const { openRuns, specSize, runs } = jobs.stage.state
-  equal([openRuns, specSize, runs.size], [0, 0, 0])
+  const { openRuns, specBytes, runs } = jobs.stage.state
+  equal([openRuns, specBytes, runs.size], [0, 0, 0])
 })
 
 test('a job that is deleted and added again does not overlap with its old runs', () => {

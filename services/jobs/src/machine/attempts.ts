@@ -152,7 +152,8 @@ export function attemptEnded(
   outcome: EffectOutcome<AttemptResult>,
   ctx: Context,
 ): void {
-  if (outcome.status === 'done') addOutput(state, id, textOf(outcome.result?.output), outcome.result?.omitted)
+  if (outcome.status === 'done')
+    addOutput(state, ctx, id, textOf(outcome.result?.output), outcome.result?.omitted)
   const run = state.runs.get(runKey(id)) as Run
   ctx.cancel(timerOf(run))
   const ending = endingOf(outcome)

@@ -14,11 +14,13 @@ const highest = { jobs: 100_000, openRuns: 250_000 }
 /** Limit of the machine's timers. Each job has up to four timers. Each open run has one, and so may its account. */
 export const timersMax = 4 * highest.jobs + 2 * highest.openRuns
 
-/** Sizes are in UTF-16 code units. The limits for each client leave room for others: see shares.ts. */
+/** Sizes are in UTF-16 code units. The limits for each client leave room for others, and their defaults are capped: see shares.ts. */
 export const config = z.object({
   jobsMax: count(20_000, 'Number of jobs', highest.jobs),
   jobSizeMax: count(100_000, "Characters of one job's specification, as JSON", 1_000_000).meta(advanced),
-  specSizeMax: count(64 * mebi, 'Characters of the specifications of all jobs together').meta(advanced),
+  specBytesMax: count(64 * mebi, 'Estimated memory of the specifications of all jobs together').meta(
+    advanced,
+  ),
   openRunsMax: count(50_000, 'Runs that have not ended', highest.openRuns).meta(advanced),
   openRunsPerJobMax: count(1_000, 'Runs of one job that have not ended', 10_000).meta(advanced),
   endedRunsMax: count(
@@ -30,7 +32,7 @@ export const config = z.object({
     'Characters of the output of all runs together. The oldest output is dropped',
   ),
   jobsPerClientMax: count(5_000, 'Jobs of one client').meta(advanced),
-  specSizePerClientMax: count(16 * mebi, "Characters of the specifications of one client's jobs").meta(
+  specBytesPerClientMax: count(16 * mebi, "Estimated memory of the specifications of one client's jobs").meta(
     advanced,
   ),
   openRunsPerClientMax: count(5_000, 'Runs of one client that have not ended').meta(advanced),

@@ -92,7 +92,7 @@ function record(state: Draft, ctx: Context, job: Job, run: Run, ending: Ending):
   const event = eventOf(state, ended)
   if (event !== null) noteEvent(state, ctx, job, { on: event, run: run.id, message: ended.message })
   const endedBefore = state.runs.size - state.openRuns - 1
-  forgetOld(state, ended, policyOf(job.spec).keepRuns)
+  forgetOld(state, ctx, ended, policyOf(job.spec).keepRuns)
   // Nothing rejects a scheduled run. So while the memory is full, its record replaces the oldest one.
   if (ctx.isMemoryFull) forgetExcess(state, Math.max(endedBefore, state.jobs.size))
 }
@@ -130,7 +130,7 @@ export const isFailure = ({ status }: Pick<Run, 'status'>): boolean => events[st
  * count separately, so that successes do not displace them. Keeps the run that has just ended, even if it is the
  * oldest, because clients may wait for its result.
  */
-function forgetOld(state: Draft, ended: Run, keepRuns: number): void {
+function forgetOld(state: Draft, ctx: Context, ended: Run, keepRuns: number): void {
   const { id, job, target, endedMs, account } = ended
   const isAlike = (run: Run): boolean => run.target === target && isFailure(run) === isFailure(ended)
   let kept = 1
@@ -141,7 +141,7 @@ function forgetOld(state: Draft, ended: Run, keepRuns: number): void {
   // A client that exceeds its share loses its own oldest runs, and not those of others.
   if (account !== null)
     for (const [, run] of state.runs.where('endedFor', account, { limit: 10 })) {
-      if (roomOf(state, account, 'endedRuns') >= 0) break
+      if (roomOf(state, account, 'endedRuns', ctx) >= 0) break
       if (run.id !== id) forget(state, run)
     }
   forgetExcess(state, state.config.endedRunsMax)

@@ -2,6 +2,7 @@
 
 import type { Condition, JobSpec } from '@quorate/client'
 import type { Context } from '@quorate/core'
+import { estimateRowBytes } from '@quorate/core'
 import { restartWaiting, stop } from './attempts.ts'
 import type { Config } from './config.ts'
 import {
@@ -17,7 +18,7 @@ import { checkLabels, labelsOf } from './nodes.ts'
 import { policyOf, whenDue } from './policy.ts'
 import { reject } from './rejections.ts'
 import { isFull, startJob, startNext } from './runs.ts'
-import { charge, roomOf } from './shares.ts'
+import { charge, type GroupLimit, roomOf } from './shares.ts'
 import { changeJob, type Draft, isOpen, type Job, type ReadonlyJobsState, saveRun } from './state.ts'
 
 /** If the last due time is further in the future than this, a changed cron schedule does not wait for it. */
@@ -59,13 +60,13 @@ function putSpec(state: Draft, input: PutInput, ctx: Context) {
   if (json === beforeJson) return { revision: before?.revision as number, created: false, changed: false }
   checkSpec(state, name, spec)
   checkAfter(state, name, spec)
-  for (const { setting, growth, room } of measureChange(state, input))
+  for (const { setting, growth, room } of measureChange(state, input, ctx))
     if (growth > Math.max(0, room))
       reject(
         'full',
         `There is no room for '${name}': delete jobs that you do not need, or raise the setting jobs.${setting}`,
       )
-  state.specSize += json.length - beforeJson.length
+  state.specBytes += estimateSpecBytes(spec) - estimateSpecBytes(before?.spec)
   state.revision += 1
   const isRescheduled = before === undefined || scheduleOf(before.spec) !== scheduleOf(spec)
   const job: Job = {
@@ -111,6 +112,9 @@ export function checkSpec({ config: { jobSizeMax } }: ReadonlyJobsState, name: s
 
 const sizeOf = (spec: JobSpec | undefined): number => JSON.stringify(spec)?.length ?? 0
 
+export const estimateSpecBytes = (spec: JobSpec | undefined): number =>
+  spec === undefined ? 0 : estimateRowBytes('', spec)
+
 /**
  * Returns for each quota how much a change adds, and how much is left before it. Both can be negative.
  *
@@ -119,23 +123,24 @@ const sizeOf = (spec: JobSpec | undefined): number => JSON.stringify(spec)?.leng
 export function measureChange(
   state: ReadonlyJobsState,
   input: StartInput & { readonly spec?: JobSpec | undefined },
+  limit: GroupLimit,
 ): { setting: keyof Config; growth: number; room: number }[] {
-  const { jobs, config, specSize } = state
+  const { jobs, config, specBytes } = state
   const account = accountOf(input)
   const before = jobs.get(input.name)
   const compareWith = (old: JobSpec | undefined) => ({
     jobs: Number(input.spec !== undefined) - Number(old !== undefined),
-    specSize: sizeOf(input.spec) - sizeOf(old),
+    specBytes: estimateSpecBytes(input.spec) - estimateSpecBytes(old),
   })
   const all = compareWith(before?.spec)
   const own = compareWith(before?.account === account ? before.spec : undefined)
   return [
     { setting: 'jobsMax', growth: all.jobs, room: config.jobsMax - jobs.size },
-    { setting: 'specSizeMax', growth: all.specSize, room: config.specSizeMax - specSize },
-    ...(account === null ? [] : (['jobs', 'specSize'] as const)).map((field) => ({
+    { setting: 'specBytesMax', growth: all.specBytes, room: config.specBytesMax - specBytes },
+    ...(account === null ? [] : (['jobs', 'specBytes'] as const)).map((field) => ({
       setting: `${field}PerClientMax` as const,
       growth: own[field],
-      room: roomOf(state, account, field),
+      room: roomOf(state, account, field, limit),
     })),
   ]
 }
@@ -143,7 +148,7 @@ export function measureChange(
 /** Adds a job to its account, or subtracts it. */
 function chargeJob(state: Draft, { account, spec }: Job, sign: 1 | -1): void {
   charge(state, account, 'jobs', sign)
-  charge(state, account, 'specSize', sign * sizeOf(spec))
+  charge(state, account, 'specBytes', sign * estimateSpecBytes(spec))
 }
 
 /** The meaning of a schedule. Writing `1h` as `60m` must neither restart an interval nor repeat a run. */
@@ -274,7 +279,7 @@ export function remove(state: Draft, { name, condition }: RemoveInput, ctx: Cont
   ctx.cancel(dueTimer(name))
   ctx.cancel(`overdue ${name}`)
   state.jobs.delete(name)
-  state.specSize -= JSON.stringify(job.spec).length
+  state.specBytes -= estimateSpecBytes(job.spec)
   chargeJob(state, job, -1)
   for (const [, run] of state.runs.where('job', name))
     if (isOpen(run)) {

@@ -132,8 +132,7 @@ export const jobs = defineMachine({
       const accepted = begun.filter((each) => noteBegun(state, each, ctx)).map(({ run }) => run)
       for (const { run: id, token, text, omitted } of output) {
         const run = state.runs.get(runKey(id))
-        if (run?.token === token && typeof text === 'string')
-          addOutput(state, id, text, omitted, ctx.isMemoryFull)
+        if (run?.token === token && typeof text === 'string') addOutput(state, ctx, id, text, omitted)
       }
       return { begun: accepted }
     },

@@ -2,6 +2,7 @@
 // run and the position of the first character.
 
 import { outputSizeMax } from '@quorate/client/shared'
+import type { Context } from '@quorate/core'
 import { charge, roomOf } from './shares.ts'
 import { type Draft, outputKey, type ReadonlyJobsState, type Run, runKey } from './state.ts'
 
@@ -32,9 +33,9 @@ export function lastLinesOf(state: Pick<ReadonlyJobsState, 'outputs'>, run: Run,
  *
  * @param omitted number of characters that are missing just before `text`
  */
-export function addOutput(state: Draft, id: number, text: string, omitted = 0, isMemoryFull = false): void {
+export function addOutput(state: Draft, ctx: Context, id: number, text: string, omitted = 0): void {
   if (text === '') return
-  const room = isMemoryFull ? Math.max(state.outputSize, outputSizeMax) : Number.POSITIVE_INFINITY
+  const room = ctx.isMemoryFull ? Math.max(state.outputSize, outputSizeMax) : Number.POSITIVE_INFINITY
   const added = text.slice(-outputSizeMax)
   skipOutput(state, id, omitted)
   skipOutput(state, id, text.length - added.length)
@@ -53,7 +54,7 @@ export function addOutput(state: Draft, id: number, text: string, omitted = 0, i
   // A client that exceeds its share loses its own oldest output, and not that of others.
   if (account !== null)
     for (const [, run] of state.runs.where('outputFor', account)) {
-      if (roomOf(state, account, 'outputSize') >= 0) break
+      if (roomOf(state, account, 'outputSize', ctx) >= 0) break
       dropOutput(state, run)
     }
   for (const [key] of state.outputs) {

@@ -8,6 +8,7 @@ import { suite } from 'uvu'
 import { equal, ok } from 'uvu/assert'
 import { effectOf } from './attempts.ts'
 import { jobEvent } from './job-spec.ts'
+import { estimateSpecBytes } from './jobs.ts'
 import { policyOf } from './policy.ts'
 import { Jobs } from './stage.test-support.ts'
 import { isOpen, isQueued, type Run, shareNode } from './state.ts'
@@ -88,11 +89,11 @@ const sum = (numbers: readonly number[]): number => numbers.reduce((total, each)
 /** Checks that the counts are right, that runs overlap only if the job allows it, and that no open run is stuck. */
 function assertOrderly(played: Jobs, when: string): void {
   const { stage } = played
-  const { jobs, openRuns, specSize } = stage.state
+  const { jobs, openRuns, specBytes } = stage.state
   const records = played.runs()
   const open = records.filter(isOpen)
   equal(openRuns, open.length, when)
-  equal(specSize, sum([...jobs].map(([, { spec }]) => JSON.stringify(spec).length)), when)
+  equal(specBytes, sum([...jobs].map(([, { spec }]) => estimateSpecBytes(spec))), when)
   const attempted = open.filter(({ attempt, nextAttemptMs }) => attempt > 0 && nextAttemptMs === null)
   equal(new Set(stage.effects), new Set(attempted.map(effectOf)), when)
   for (const [name, job] of jobs) {

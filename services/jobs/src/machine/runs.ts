@@ -73,7 +73,7 @@ function startRun(state: Draft, ctx: Context, job: Job, occasion: Occasion): num
   const [first] = runsBeside(state, job, occasion, 1)
   const obstacle =
     obstacleTo(job, occasion.cause, ctx.timeOfDay) ??
-    (isFull(state, job) || roomOf(state, occasion.account, 'openRuns') <= 0
+    (isFull(state, job) || roomOf(state, occasion.account, 'openRuns', ctx) <= 0
       ? 'Too many runs have not ended. Stop some of them, or wait'
       : null) ??
     (ctx.isMemoryFull && first !== undefined && decision !== 'replace'

@@ -5,10 +5,11 @@ import { outputSizeMax } from '@quorate/client/shared'
 import { test } from 'uvu'
 import { equal, is } from 'uvu/assert'
 import { defaultConfig } from './config.ts'
+import { estimateSpecBytes } from './jobs.ts'
 import { codeOf, Jobs } from './stage.test-support.ts'
 
 // It would take minutes to use up the real shares.
-const share = { jobs: 20, specSize: 500_000, openRuns: 200, endedRuns: 60, outputSize: 3 * outputSizeMax }
+const share = { jobs: 20, specBytes: 500_000, openRuns: 200, endedRuns: 60, outputSize: 3 * outputSizeMax }
 const launchedShare = defaultConfig.launchedRunsPerClientMax
 
 function openJobs(...options: ConstructorParameters<typeof Jobs>): Jobs {
@@ -34,7 +35,7 @@ test('a client can store only its share of jobs and of their size', () => {
   const input = 'x'.repeat(90_000)
   let stored = 0
   while (codeOf(() => put(jobs, `large${stored}`, { input }, 'bulky')) === null) stored++
-  is(stored, Math.floor(share.specSize / JSON.stringify({ command: 'true', input }).length))
+  is(stored, Math.floor(share.specBytes / estimateSpecBytes({ command: 'true', input })))
 })
 
 test("runs beyond a client's places wait for its other runs, and the runs of others begin", () => {
@@ -102,7 +103,7 @@ test('limits that are lowered below what is in use refuse new jobs and runs, and
   const jobs = openJobs()
   for (const name of ['a', 'b', 'c']) put(jobs, name)
   for (const name of ['a', 'b']) jobs.run(name)
-  jobs.stage.submit.configure({ jobsMax: 1, openRunsMax: 1, specSizeMax: 1 })
+  jobs.stage.submit.configure({ jobsMax: 1, openRunsMax: 1, specBytesMax: 1 })
   equal([codeOf(() => put(jobs, 'd')), codeOf(() => jobs.run('c'))], ['full', 'not-startable'])
   is(put(jobs, 'a', { command: 'ls' }).changed, true)
   equal([jobs.stage.state.jobs.size, jobs.stage.state.openRuns], [3, 2])

@@ -40,15 +40,15 @@ export interface JobsState {
   readonly lastRun: number
   /** Number of runs that have not ended. */
   readonly openRuns: number
-  /** Size of all specs as JSON, in UTF-16 code units. */
-  readonly specSize: number
+  /** Estimated memory of all specs. */
+  readonly specBytes: number
   /** Size of all outputs, in UTF-16 code units. */
   readonly outputSize: number
 }
 
 export interface Usage {
   readonly jobs: number
-  readonly specSize: number
+  readonly specBytes: number
   readonly openRuns: number
   readonly endedRuns: number
   readonly outputSize: number
@@ -242,6 +242,6 @@ export const initialState = (): JobsState => ({
   revision: 0,
   lastRun: 0,
   openRuns: 0,
-  specSize: 0,
+  specBytes: 0,
   outputSize: 0,
 })

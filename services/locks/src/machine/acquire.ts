@@ -1,6 +1,6 @@
 // The commands with which a client acquires and releases locks, and the status of its requests.
 
-import { bytesOfRequest, checkBytes, countWork, hasBudget } from './budgets.ts'
+import { allowNodeGrowth, bytesOfRequest, checkBytes, countWork, hasBudget } from './budgets.ts'
 import { type Cycle, findCycle } from './deadlock.ts'
 import type { LockContext } from './events.ts'
 import { drop, grant, grantNext, isExpired, isGrantable, reentered, waitTimer } from './grant.ts'
@@ -63,7 +63,8 @@ export function acquire(state: Draft, input: AcquireInput, ctx: LockContext): Re
   const before = statusOf(state, input)
   if (before.status !== 'none') return before
   const request = makeRequest(state, input, ctx)
-  checkBounds(state, session, request)
+  checkBounds(state, session, request, ctx)
+  allowNodeGrowth(session.client, ctx)
   for (const want of request.wants) checkWant(state, request, want)
   if (isGrantable(state, request, ctx.now)) return { status: 'granted', tokens: grant(state, ctx, request) }
   if (input.waitMs === 0) return { status: 'none' }
@@ -186,11 +187,11 @@ function checkMode(want: Want): void {
     )
 }
 
-function checkBounds(state: Draft, { requests, client }: Session, request: Request): void {
+function checkBounds(state: Draft, { requests, client }: Session, request: Request, ctx: LockContext): void {
   const { wants } = request
   const { locks } = state
   const { requestsPerSessionMax, locksMax } = state.config
-  checkBytes(state, client, bytesOfRequest(request))
+  checkBytes(state, client, bytesOfRequest(request), ctx)
   if (requests + wants.length > requestsPerSessionMax)
     reject(
       'too-many-requests',

@@ -87,7 +87,7 @@ test('named values count as memory of the client that set them', () => {
     stage.submit.release({ session, id: session })
     assertInvariants(stage.state, session, stage.nowMs)
   }
-  ok((stage.state.clients.get('b')?.bytes ?? 0) > 8_000)
+  ok((stage.state.clients.get('b')?.bytes ?? 0) > 4_000 + bytes / 2)
   ask(stage, 'a', exclusive('x'))
   stage.submit.setValue({ ...value, session: 'a', id: 'a', value: null })
   stage.submit.release({ session: 'a', id: 'a' })

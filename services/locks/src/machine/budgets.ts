@@ -1,39 +1,71 @@
 // Two budgets keep clients from harming the whole group.
 //
-// Memory: the service estimates how many bytes each client uses on every node. There is a limit for each client, and
+// Memory: the service counts each client's bytes as the group does (R10.11). There is a limit for each client, and
 // one for all together. Otherwise one client could crash all nodes, or leave no room for others.
 //
 // Work: every replica waits while a log entry is applied, so the work of one entry is limited. Timers continue the rest
 // in later entries.
 
-import type { Config } from './config.ts'
+import { estimateRowBytes, estimateTimerBytes, shareMemory } from '@quorate/core'
+import { defaultConfig } from './config.ts'
 import type { LockContext } from './events.ts'
 import { reject } from './rejections.ts'
-import type { Client, Effort, Request, Session } from './state.ts'
+import {
+  type Client,
+  type Effort,
+  holderKey,
+  type Lock,
+  type NamedValue,
+  ownerKey,
+  type Request,
+  requestKey,
+  type Session,
+  tokenKey,
+} from './state.ts'
 import type { Draft } from './tables.ts'
 
-/** Measured memory of a table entry: the objects in it, and its share of the tree that stores the table. */
-const entryBytes = 300
+/** The part of the group's memory that each client gets by default. */
+const clientFraction = 1 / 8
 
-/** V8 stores strings with characters outside Latin-1 in two bytes per character. */
-const textBytes = (...strings: readonly string[]): number =>
-  2 * strings.reduce((length, text) => length + text.length, 0)
+/** Stands for any record of a lock, because only `delayedFor` changes its size. */
+const anyLock: Lock = {
+  permits: 0,
+  used: 0,
+  holders: 0,
+  waiters: 0,
+  delayedUntilMs: 0,
+  delayedFor: '',
+  values: 0,
+}
 
-/** Returns the bytes of a named entry, such as a session, with its timer and the references to it. */
-export const bytesOfName = (...names: readonly string[]): number => 3 * (entryBytes + textBytes(...names))
+/** Returns the bytes of a blocked lock, with its timer. */
+export const bytesOfDelay = (lock: string, client: string): number =>
+  estimateRowBytes(lock, { ...anyLock, delayedFor: client }) + estimateTimerBytes(lock, lock)
 
-export const bytesOfSession = (
-  id: string,
-  { client, application }: Pick<Session, 'client' | 'application'>,
-): number => bytesOfName(id, client) + textBytes(application ?? '')
+export const bytesOfSession = (id: string, session: Session): number =>
+  estimateRowBytes(id, session) + estimateTimerBytes(id, id)
 
-export const bytesOfValue = (place: string, value: string): number => bytesOfName(place) + textBytes(value)
+/** Returns the bytes of a named value, and of the record that it keeps for its lock. */
+export const bytesOfValue = (key: string, named: NamedValue): number =>
+  estimateRowBytes(key, named) + estimateRowBytes(key, anyLock)
 
-/** Returns the bytes of a request, waiting or granted, with its entries in the queues or among the holders. */
-export function bytesOfRequest({ session, id, owner, value, wants }: Request): number {
-  const name = textBytes(session, id, owner)
-  const locks = wants.reduce((sum, { lock }) => sum + 3 * entryBytes + 3 * textBytes(lock) + 2 * name, 0)
-  return 3 * entryBytes + 4 * name + textBytes(value ?? '') + locks
+/**
+ * Returns the bytes of a request, with its rows in all tables. They are the same while it waits and once it is granted,
+ * so that no grant can exceed a limit. Each request pays for the records of its locks, although it may share them.
+ */
+export function bytesOfRequest(request: Request): number {
+  const { session, id, wants } = request
+  const key = requestKey(session, id)
+  let bytes =
+    estimateRowBytes(key, { ...request, tokens: wants.map(() => 0) }) +
+    estimateRowBytes(ownerKey(request), key) +
+    estimateTimerBytes(key, key)
+  for (const want of wants)
+    bytes +=
+      estimateRowBytes(want.lock, anyLock) +
+      estimateRowBytes(holderKey(want, request), key) +
+      estimateRowBytes(tokenKey(want.lock, Number.MAX_SAFE_INTEGER), 0)
+  return bytes
 }
 
 const nobody: Client = { sessions: 0, bytes: 0 }
@@ -51,9 +83,11 @@ export function charge(state: Draft, name: string, bytes: number, sessions = 0):
 }
 
 /** @throws {Rejection} `too-many-bytes`: the client, or all clients together, would exceed their limit */
-export function checkBytes(state: Draft, name: string, more: number): void {
-  const { bytesMax, bytesPerClientMax }: Config = state.config
+export function checkBytes(state: Draft, name: string, more: number, { stateBytesMax }: LockContext): void {
   if (more <= 0) return
+  const { bytesMax, bytesPerClientMax: given } = state.config
+  const isDefault = given === defaultConfig.bytesPerClientMax
+  const bytesPerClientMax = isDefault ? Math.min(given, shareMemory(stateBytesMax, clientFraction)) : given
   if (clientOf(state, name).bytes + more > bytesPerClientMax)
     reject(
       'too-many-bytes',
@@ -64,6 +98,11 @@ export function checkBytes(state: Draft, name: string, more: number): void {
       'too-many-bytes',
       `All clients together have used up the service's ${bytesMax} bytes (bytesMax): try again later`,
     )
+}
+
+/** Scheduled runs continue while the memory is full, one for each job. So a node (`clientOfNode`) must still get their locks. */
+export function allowNodeGrowth(client: string, ctx: LockContext): void {
+  if (/^node \d+$/.test(client)) ctx.allowGrowth()
 }
 
 const workMax = {

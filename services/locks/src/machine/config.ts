@@ -42,7 +42,10 @@ export const config = z
     ),
     locksMax: count(1_000_000, 'Locks that are in use', timersOf.locks).meta(advanced),
     bytesMax: count(256 * 1024 * 1024, 'Estimated bytes of everything that all clients have stored'),
-    bytesPerClientMax: count(64 * 1024 * 1024, 'Estimated bytes of everything that one client has stored'),
+    bytesPerClientMax: count(
+      64 * 1024 * 1024,
+      'Estimated bytes of everything that one client has stored. The default counts as at most an eighth of limits.stateBytesMax',
+    ),
     auditMax: count(10_000, 'Audit records that are kept').meta(advanced),
   })
   .refine(({ ttlMsMin, ttlMsMax }) => ttlMsMin <= ttlMsMax, {

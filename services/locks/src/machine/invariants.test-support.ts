@@ -1,7 +1,7 @@
 // Checks what must be true of the state after every command. The checks count the stored requests again, and compare
 // the results with the counts that the reducers keep.
 
-import { bytesOfName, bytesOfRequest, bytesOfSession, bytesOfValue } from './budgets.ts'
+import { bytesOfDelay, bytesOfRequest, bytesOfSession, bytesOfValue } from './budgets.ts'
 import { type ReadonlyLockState, type Request, tokenKey } from './state.ts'
 import { lockOf, permitsOf } from './tables.ts'
 
@@ -87,8 +87,8 @@ function checkBytes(state: Seen, check: Check): void {
     add(session.client, bytesOfSession(id, session))
   for (const [, request] of state.requests) add(clientOf(request.session), bytesOfRequest(request as Request))
   for (const [name, { delayedUntilMs, delayedFor }] of state.locks)
-    if (delayedUntilMs > 0) add(delayedFor, bytesOfName(name))
-  for (const [key, { client, value }] of state.values) add(client, bytesOfValue(key, value))
+    if (delayedUntilMs > 0) add(delayedFor, bytesOfDelay(name, delayedFor))
+  for (const [key, named] of state.values) add(named.client, bytesOfValue(key, named))
   const total = [...charged.values()].reduce((sum, bytes) => sum + bytes, 0)
   check(state.bytes === total, `${state.bytes} bytes are charged instead of ${total}`)
   for (const [name, bytes] of charged)

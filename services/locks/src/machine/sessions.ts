@@ -1,7 +1,15 @@
 // Sessions. Each one is a lease of the framework: a timer with a TTL, which each renewal schedules again.
 
 import { locksOf } from './acquire.ts'
-import { bytesOfSession, charge, checkBytes, clientOf, countWork, hasBudget } from './budgets.ts'
+import {
+  allowNodeGrowth,
+  bytesOfSession,
+  charge,
+  checkBytes,
+  clientOf,
+  countWork,
+  hasBudget,
+} from './budgets.ts'
 import type { LockContext, SessionEnd } from './events.ts'
 import { drop, grantNext, isExpired, sessionTimer } from './grant.ts'
 import { checkName, idLengthMax, reject } from './rejections.ts'
@@ -49,8 +57,9 @@ export function openSession(state: Draft, input: OpenSessionInput, ctx: LockCont
   if (before?.client === client) return leaseOf(before)
   if (before !== undefined)
     reject('session-exists', `Another client has a session '${id}': choose another id`)
-  checkRoom(state, input)
   const session = makeSession(state, input, ctx)
+  checkRoom(state, id, session, ctx)
+  allowNodeGrowth(client, ctx)
   state.sessions.set(id, session)
   charge(state, client, bytesOfSession(id, session), 1)
   ctx.schedule(sessionTimer(id), { ttlMs: session.ttlMs }, 'expire', id)
@@ -165,14 +174,15 @@ function makeSession(state: Draft, input: OpenSessionInput, ctx: LockContext): S
   }
 }
 
-function checkRoom(state: Draft, { id, client, application = null }: OpenSessionInput): void {
+function checkRoom(state: Draft, id: string, session: Session, ctx: LockContext): void {
+  const { client } = session
   const { sessions, config } = state
   const { sessionsMax, sessionsPerClientMax } = config
   if (sessions.size >= sessionsMax)
     reject('too-many-sessions', `There are already ${sessionsMax} sessions (sessionsMax): try again later`)
   if (clientOf(state, client).sessions >= sessionsPerClientMax)
     reject('too-many-sessions', `'${client}' already has ${sessionsPerClientMax} sessions: close some first`)
-  checkBytes(state, client, bytesOfSession(id, { client, application }))
+  checkBytes(state, client, bytesOfSession(id, session), ctx)
 }
 
 const leaseOf = ({ ttlMs, expiresAtMs }: Session): SessionLease => ({ ttlMs, expiresAtMs })

@@ -2,7 +2,7 @@
 // granted one among their holders. The record of a lock counts both. An unused lock has no record.
 
 import type { DraftState } from '@quorate/core'
-import { bytesOfName, bytesOfRequest, charge } from './budgets.ts'
+import { bytesOfDelay, bytesOfRequest, charge } from './budgets.ts'
 import type { LockContext } from './events.ts'
 import { reject } from './rejections.ts'
 import {
@@ -196,7 +196,7 @@ export function delayLock(
 ): void {
   if (untilMs <= lockOf(state, name).delayedUntilMs) return
   forgetDelay(state, name)
-  charge(state, client, bytesOfName(name))
+  charge(state, client, bytesOfDelay(name, client))
   storeLock(state, name, { ...lockOf(state, name), delayedUntilMs: untilMs, delayedFor: client })
   ctx.schedule(delayTimer(name), { afterMs: untilMs - ctx.now }, 'endDelay', name)
 }
@@ -204,7 +204,7 @@ export function delayLock(
 export function forgetDelay(state: Draft, name: string): void {
   const lock = lockOf(state, name)
   if (lock.delayedUntilMs === 0) return
-  charge(state, lock.delayedFor, -bytesOfName(name))
+  charge(state, lock.delayedFor, -bytesOfDelay(name, lock.delayedFor))
   storeLock(state, name, { ...lock, delayedUntilMs: 0, delayedFor: '' })
 }
 

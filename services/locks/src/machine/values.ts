@@ -21,7 +21,7 @@ export function proclaim(state: Draft, input: ProclaimInput, ctx: LockContext): 
   const request = { ...before, value: input.value }
   const { client } = state.sessions.get(input.session) as Session
   const more = bytesOfRequest(request) - bytesOfRequest(before)
-  checkBytes(state, client, more)
+  checkBytes(state, client, more, ctx)
   charge(state, client, more)
   state.requests.set(requestKey(input.session, input.id), request)
   for (const { lock } of request.wants) storeLock(state, lock, lockOf(state, lock))
@@ -43,17 +43,17 @@ export function setValue(state: Draft, input: SetValueInput, ctx: LockContext): 
   forgetValue(state, lock, name)
   if (value !== null) {
     const { client } = state.sessions.get(input.session) as Session
-    putValue(state, lock, name, { client, value })
+    putValue(state, lock, name, { client, value }, ctx)
   }
 }
 
-function putValue(state: Draft, lock: string, name: string, named: NamedValue): void {
+function putValue(state: Draft, lock: string, name: string, named: NamedValue, ctx: LockContext): void {
   const record = lockOf(state, lock)
   if (record.values >= valuesMax)
     reject('too-many-values', `'${lock}' already has ${valuesMax} values: delete one first`)
   const key = valueKey(lock, name)
-  const bytes = bytesOfValue(key, named.value)
-  checkBytes(state, named.client, bytes)
+  const bytes = bytesOfValue(key, named)
+  checkBytes(state, named.client, bytes, ctx)
   charge(state, named.client, bytes)
   state.values.set(key, named)
   storeLock(state, lock, { ...record, values: record.values + 1 })
@@ -63,7 +63,7 @@ function forgetValue(state: Draft, lock: string, name: string): void {
   const key = valueKey(lock, name)
   const named = state.values.get(key)
   if (named === undefined) return
-  charge(state, named.client, -bytesOfValue(key, named.value))
+  charge(state, named.client, -bytesOfValue(key, named))
   state.values.delete(key)
   const record = lockOf(state, lock)
   storeLock(state, lock, { ...record, values: record.values - 1 })

@@ -22,13 +22,13 @@ interface Target<Item> {
   readonly advice: string | null
 }
 
-/** Returns the number of keys, and their size with their values. @throws {CliError} the store rejects a key */
+/** Returns the number of keys, and their size with and without their values. @throws {CliError} the store rejects a key */
 export async function sendInParts<Item>(
   items: Iterable<Item> | AsyncIterable<Item>,
   io: Io,
   { contentOf, send, advice }: Target<Item>,
-): Promise<{ keys: number; bytes: number }> {
-  const total = { keys: 0, bytes: 0 }
+): Promise<{ keys: number; bytes: number; keyBytes: number }> {
+  const total = { keys: 0, bytes: 0, keyBytes: 0 }
   const sendPart = async (keys: readonly Item[]): Promise<void> => {
     await send(keys)
     total.keys += keys.length
@@ -52,6 +52,7 @@ export async function sendInParts<Item>(
       keys.push(item)
       bytes += size
       total.bytes += size
+      total.keyBytes += keySize
     }
     await sendAll(keys, sendPart, describe)
   } catch (error) {

@@ -80,12 +80,15 @@ const cases: Readonly<Record<string, readonly Case[]>> = {
       ...applying({ 'app/x': { ...late, input: 'x'.repeat(2_000) } }),
       ...{ settings: { 'jobs.jobSizeMax': 1_000 }, error: /'app\/x' has 2\d+ characters/ },
     },
-    ...Object.entries({ jobsMax: 4, specSizeMax: 150, jobsPerClientMax: 3, specSizePerClientMax: 150 }).map(
-      ([name, value]) => ({
-        ...applying({ 'app/w': late, 'app/x': late, 'app/y': late, 'app/z': late }),
-        ...{ as: 'tenant' as const, settings: { [`jobs.${name}`]: value }, error: /'app\/[w-z]'/ },
-      }),
-    ),
+    ...Object.entries({
+      jobsMax: 4,
+      specBytesMax: 1_000,
+      jobsPerClientMax: 3,
+      specBytesPerClientMax: 1_000,
+    }).map(([name, value]) => ({
+      ...applying({ 'app/w': late, 'app/x': late, 'app/y': late, 'app/z': late }),
+      ...{ as: 'tenant' as const, settings: { [`jobs.${name}`]: value }, error: /'app\/[w-z]'/ },
+    })),
     { ...applying({ 'app/old': { ...late, after: 'app/next' } }, '--yes'), error: /after itself/ },
     {
       ...applying(Object.fromEntries(Array.from({ length: 101 }, (_, place) => [`app/${place}`, late]))),

@@ -1,9 +1,9 @@
 // The one door through which keys change. It keeps the tables, the revision and the quota in step.
 
-import type { Context } from '@quorate/core'
+import { type Context, estimateRowBytes } from '@quorate/core'
 import { keyBytesMax } from './config.ts'
+import { charge, estimateLeaseBytes, estimatePointerBytes } from './quotas.ts'
 import {
-  type Caller,
   type Change,
   type Key,
   type Lease,
@@ -17,44 +17,9 @@ import {
   type StoreState,
 } from './state.ts'
 
-/** Estimated memory of a lease, a timer, or a change besides its key and value. */
-const overheadBytes = 500
-
+/** Returns what a change counts in the size of a response. */
 export const sizeOfChange = ({ key, value }: Pick<Change, 'key' | 'value'>): number =>
-  overheadBytes + key.length + (value?.length ?? 0)
-
-/** Estimated memory of a lease and its timer. */
-export const leaseBytes = 2 * overheadBytes
-
-/** Adds bytes to the usage of the store and of an identity, or subtracts them. */
-export function charge(state: State, by: string | null, bytes: number): void {
-  state.bytes += bytes
-  if (by === null) return
-  const used = (state.accounts.get(by) ?? 0) + bytes
-  if (used === 0) state.accounts.delete(by)
-  else state.accounts.set(by, used)
-}
-
-/** Returns whether the store rejects all that adds to its size. etcd calls this the alarm `NOSPACE`. */
-export const isFull = ({ bytes, config, isAlarmRaised }: StoreState): boolean =>
-  isAlarmRaised || bytes >= config.bytesMax
-
-export const roomAdvice =
-  'Old values count, too. Delete keys, and then let an operator run "quorate kv compact"'
-
-export function checkAlarm({ isAlarmRaised }: StoreState): void {
-  if (isAlarmRaised)
-    reject('full', 'An operator has raised the alarm NOSPACE. "etcdctl alarm disarm" clears it')
-}
-
-/** The request that reaches a quota still succeeds. So the alarm follows from the state, and ends automatically. */
-export function checkRoom(state: StoreState, { name, hasShare }: Caller): void {
-  const { bytesMax, bytesPerClientMax } = state.config
-  checkAlarm(state)
-  if (isFull(state)) reject('full', `The store has reached its quota of ${bytesMax} bytes. ${roomAdvice}`)
-  if (hasShare && (state.accounts.get(name) ?? 0) >= bytesPerClientMax)
-    reject('full', `'${name}' has reached its share of ${bytesPerClientMax} bytes. ${roomAdvice}`)
-}
+  500 + key.length + (value?.length ?? 0)
 
 /** Returns the last put of a key that exists. */
 export function findKey({ keys, changes }: StoreState, key: Key): Change | undefined {
@@ -65,9 +30,25 @@ export function findKey({ keys, changes }: StoreState, key: Key): Change | undef
 export const countAttached = ({ attached }: StoreState, lease: bigint): number =>
   attached.count({ from: leaseKey(lease), below: `${leaseKey(lease)}\u0100` })
 
-export function dropLease(state: State, { id, owner }: Lease, ctx: Context): void {
-  ctx.cancel(leaseTimer(id))
-  if (state.leases.delete(leaseKey(id))) charge(state, owner, -leaseBytes)
+export function dropLease(state: State, lease: Lease, ctx: Context): void {
+  ctx.cancel(leaseTimer(lease.id))
+  if (state.leases.delete(leaseKey(lease.id))) charge(state, lease.owner, -estimateLeaseBytes(lease))
+}
+
+/**
+ * Stores the last change of a key, and charges its author.
+ *
+ * @param last the position of the key's last change so far
+ */
+function storeChange(state: State, position: Position, change: Change, last: Position | null): void {
+  let bytes = estimateRowBytes(position, change) + estimatePointerBytes(position, change)
+  if (last !== null) {
+    const replaced = state.changes.get(last) as Change
+    if (replaced.by === change.by) bytes -= estimatePointerBytes(last, replaced)
+    else charge(state, replaced.by, -estimatePointerBytes(last, replaced))
+  }
+  state.changes.set(position, change)
+  charge(state, change.by, bytes)
 }
 
 /** The changes of one revision. The revision exists only if there is a change. */
@@ -113,11 +94,8 @@ export class Revision {
   #record(change: Omit<Change, 'timeMs' | 'by'>): Position {
     const state = this.#state
     const position = positionAt(this.#number, this.#count++)
-    state.changes.set(
-      position,
-      Object.assign(change, { timeMs: Math.round(this.#ctx.timeOfDay), by: this.#by }),
-    )
-    charge(state, this.#by, sizeOfChange(change))
+    const signed = Object.assign(change, { timeMs: Math.round(this.#ctx.timeOfDay), by: this.#by })
+    storeChange(state, position, signed, change.previous)
     state.revision = this.#number
     if (!state.isAging) scheduleAging(state, this.#ctx)
     return position
@@ -140,8 +118,7 @@ export function insertKey(
   // A position is never used twice: a change may still point to one that was dropped, and a sweep would follow it.
   const position = `${positionAt(revision)}${ctx.revision.toString(36)}.${place.toString(36)}`
   const change = { ...put, value: packValue(put.value), previous: null, timeMs: Math.round(ctx.timeOfDay) }
-  state.changes.set(position, change)
-  charge(state, put.by, sizeOfChange(change))
+  storeChange(state, position, change, state.deleted.get(put.key) ?? null)
   state.keys.set(put.key, position)
   state.deleted.delete(put.key)
   moveKey(state, ctx, put.key, null, put.lease)

@@ -1,8 +1,9 @@
 // Compaction sets a mark immediately. A timer then drops what is no longer needed, a part in each log entry.
 
-import type { Context } from '@quorate/core'
-import { charge, scheduleAging, sizeOfChange } from './changes.ts'
+import { type Context, estimateRowBytes } from '@quorate/core'
+import { scheduleAging } from './changes.ts'
 import { touchedBytesMax } from './config.ts'
+import { charge, estimatePointerBytes } from './quotas.ts'
 import { type Position, positionAt, reject, revisionAt, type State, type StoreState } from './state.ts'
 
 /**
@@ -60,7 +61,8 @@ export function sweep(state: State, revision: number, ctx: Context): void {
   // A table hashes each value that it drops.
   const bytesMin = state.bytes - touchedBytesMax
   const due = state.changes.range({ from: state.sweepFrom, below: positionAt(revision + 1) })
-  for (const [position, { key, value, previous }] of due) {
+  for (const [position, change] of due) {
+    const { key, value, previous } = change
     if (left-- === 0 || state.bytes < bytesMin) {
       state.sweepFrom = position
       ctx.schedule('sweep', { afterMs: 0 }, 'sweep', revision)
@@ -70,7 +72,9 @@ export function sweep(state: State, revision: number, ctx: Context): void {
     // A watch may start at the compacted revision, and must then see its deletions.
     if (value !== null || revisionAt(position) === revision) continue
     drop(state, position)
-    if (state.deleted.get(key) === position) state.deleted.delete(key)
+    if (state.deleted.get(key) !== position) continue
+    state.deleted.delete(key)
+    charge(state, change.by, -estimatePointerBytes(position, change))
   }
   state.sweepFrom = positionAt(revision)
   state.isSweeping = false
@@ -84,7 +88,7 @@ function drop(state: State, position: Position): void {
   const change = state.changes.get(position)
   if (change === undefined) return
   state.changes.delete(position)
-  charge(state, change.by, -sizeOfChange(change))
+  charge(state, change.by, -estimateRowBytes(position, change))
 }
 
 /** Compacts up to the last revision that is older than `keepHistoryMs`. */

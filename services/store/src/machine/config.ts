@@ -26,11 +26,11 @@ export const keyBytesMax = 1_000
 export const config = z.object({
   bytesMax: count(
     1_024 * mebibyte,
-    'Quota for keys, values, their history and leases. A full store rejects writes',
+    'Quota for keys, values, their history and leases. A full store rejects writes. At most two thirds of limits.stateBytesMax apply',
   ),
   bytesPerClientMax: count(
     256 * mebibyte,
-    'Quota of each identity, except for operators without restrictions',
+    'Quota of each identity, except for operators without restrictions. The default counts as at most a quarter of limits.stateBytesMax',
   ),
   requestBytesMax: count(1.5 * mebibyte, 'Size of one request, and so of one value', requestBytesLimit),
   responseBytesMax: count(

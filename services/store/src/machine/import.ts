@@ -1,9 +1,10 @@
 // Keys and leases that come from an etcd. They keep their revisions and ids, so that clients continue to hold their locks.
 
 import type { Context } from '@quorate/core'
-import { checkRoom, countAttached, dropLease, insertKey } from './changes.ts'
+import { countAttached, dropLease, insertKey } from './changes.ts'
 import { skipTo } from './compaction.ts'
 import { addLease, getLease } from './leases.ts'
+import { checkRoom } from './quotas.ts'
 import type { KeyValue } from './reads.ts'
 import { type Caller, type Lease, leaseKey, reject, type State, type StoreState, showKey } from './state.ts'
 
@@ -34,7 +35,7 @@ export function importKeys(state: State, input: ImportInput, ctx: Context): numb
   const { revision, leaseOwner: owner, leases, keys, caller } = input
   checkPart(state, input)
   // An empty part only compacts, which may make room.
-  if (keys.length > 0) checkRoom(state, caller)
+  if (keys.length > 0) checkRoom(state, caller, ctx.stateBytesMax)
   for (const { id, ttlMs } of leases) {
     // An earlier part, or an import that has failed, may have added it.
     const old = state.leases.get(leaseKey(id))

@@ -1,7 +1,8 @@
 // Leases. When one expires or is revoked, its keys are deleted in one revision. Each lease has a timer with its TTL.
 
 import type { Context } from '@quorate/core'
-import { charge, checkRoom, dropLease, leaseBytes, Revision } from './changes.ts'
+import { dropLease, Revision } from './changes.ts'
+import { charge, checkRoom, estimateLeaseBytes } from './quotas.ts'
 import {
   type Caller,
   type Key,
@@ -61,14 +62,15 @@ export function addLease(
 ): Lease {
   if (id !== null && (id === 0n || BigInt.asIntN(64, id) !== id))
     reject('bad-request', `The id of a lease must be a signed number of 64 bits other than 0 (got ${id})`)
-  checkRoom(state, caller)
+  checkRoom(state, caller, ctx.stateBytesMax)
   if (id !== null && state.leases.has(leaseKey(id)))
     reject('lease-exists', `The lease ${leaseKey(id)} exists`)
   // The group never uses a revision twice, even after a restore. So an old client cannot renew a new lease.
   let chosen = id ?? BigInt(ctx.revision) << 10n
   while (state.leases.has(leaseKey(chosen))) chosen += 1n
-  charge(state, caller.name, leaseBytes)
-  return renewLease(state, { id: chosen, ttlMs, owner: caller.name, isImplicit }, ctx)
+  const lease = { id: chosen, ttlMs, owner: caller.name, isImplicit }
+  charge(state, caller.name, estimateLeaseBytes(lease))
+  return renewLease(state, lease, ctx)
 }
 
 export function renewLease(state: State, lease: Lease, ctx: Context): Lease {

@@ -1,10 +1,11 @@
 // Random commands against a naive model that keeps a whole copy of the keys for each revision.
 
+import { estimateRowBytes } from '@quorate/core'
 import { MachineStage } from '@quorate/testkit'
 import { suite } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
-import { leaseBytes, sizeOfChange } from './changes.ts'
 import { store } from './machine.ts'
+import { estimateLeaseBytes } from './quotas.ts'
 import { type KeyValue, type Pausable, type RangeQuery, ReadBudget, readRange } from './reads.ts'
 import { contains, type KeyRange, oneKey, positionAt, type StoreState, withPrefix } from './state.ts'
 import { type Operation, type OperationResult, readResult, type Transaction } from './transactions.ts'
@@ -174,11 +175,12 @@ class Dice {
   }
 }
 
-function checkAccounts({ changes, leases, bytes, accounts }: StoreState): void {
-  const expected = [...changes].reduce(
-    (sum, [, change]) => sum + sizeOfChange(change),
-    leases.size * leaseBytes,
-  )
+function checkAccounts({ changes, keys, deleted, attached, leases, bytes, accounts }: StoreState): void {
+  const rows = [changes, keys, deleted, attached].flatMap((table) => [...table] as [string, unknown][])
+  const expected = [
+    ...rows.map(([key, value]) => estimateRowBytes(key, value)),
+    ...[...leases].map(([, lease]) => estimateLeaseBytes(lease)),
+  ].reduce((sum, each) => sum + each, 0)
   equal([bytes, accounts.get('ann')], [expected, expected])
 }
 

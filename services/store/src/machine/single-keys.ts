@@ -3,8 +3,9 @@
 
 import type { Condition } from '@quorate/client'
 import type { Context } from '@quorate/core'
-import { checkRoom, Revision } from './changes.ts'
+import { Revision } from './changes.ts'
 import { addLease, getLease, renewLease } from './leases.ts'
+import { checkRoom } from './quotas.ts'
 import { exists, type KeyValue, readVersion } from './reads.ts'
 import { type Caller, type Key, leaseTimer, reject, type State, type StoreState, showKey } from './state.ts'
 
@@ -29,7 +30,7 @@ type Timers = Pick<Context, 'timesOf'>
 export function put(state: State, input: PutInput, ctx: Context): { revision: number; created: boolean } {
   const { key, value, ttlMs, caller } = input
   const before = check(state, input, ctx)
-  checkRoom(state, caller)
+  checkRoom(state, caller, ctx.stateBytesMax)
   const lease =
     ttlMs === 'keep'
       ? (before?.lease ?? null)

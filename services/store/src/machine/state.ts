@@ -61,7 +61,7 @@ export interface Caller {
 }
 
 /** Longer values stay bytes, which are outside of the heap. */
-const shortValueBytesMax = 512
+export const shortValueBytesMax = 512
 
 /** Turns a short value into a string like that of a key. As bytes, it would need about 350 more. */
 export const packValue = (value: Uint8Array): Uint8Array | string =>
@@ -122,7 +122,7 @@ export function initialState() {
     groupRevision: null as number | null,
     /** Number of keys that expired leases have deleted in the log entry with this index. */
     expired: { index: 0, keys: 0 },
-    /** Estimated memory of `changes` and `leases`, in bytes. */
+    /** Estimated memory of the keys, their history and the leases, in bytes. */
     bytes: 0,
     /** True if an operator has raised the alarm, although the quota may not be reached. */
     isAlarmRaised: false,

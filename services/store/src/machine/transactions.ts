@@ -5,10 +5,11 @@
 // replica, and values do not pile up in the replicated outcomes of commands.
 
 import type { Context } from '@quorate/core'
-import { checkRoom, findKey, Revision, roomAdvice } from './changes.ts'
+import { findKey, Revision } from './changes.ts'
 import { checkRevision } from './compaction.ts'
 import { touchedBytesMax } from './config.ts'
 import { getLease } from './leases.ts'
+import { checkRoom, roomAdvice } from './quotas.ts'
 import {
   type KeyValue,
   type Pausable,
@@ -101,7 +102,12 @@ const flatten = ({ steps }: Plan): Step[] =>
   steps.flatMap((step) => ('steps' in step ? flatten(step) : [step]))
 
 /** Chooses the branches, and checks that their operations can run. Changes nothing. */
-function prepare(state: StoreState, transaction: Transaction, caller: Caller): Plan {
+function prepare(
+  state: StoreState,
+  transaction: Transaction,
+  caller: Caller,
+  stateBytesMax = Number.POSITIVE_INFINITY,
+): Plan {
   const most = state.config.keysPerRequestMax
   let touchedKeys = 0
   let touchedBytes = 0
@@ -127,7 +133,7 @@ function prepare(state: StoreState, transaction: Transaction, caller: Caller): P
   }
   const plan = choose(transaction)
   const steps = flatten(plan)
-  if (steps.some(({ type }) => type === 'put')) checkRoom(state, caller)
+  if (steps.some(({ type }) => type === 'put')) checkRoom(state, caller, stateBytesMax)
   for (const step of steps) if (step.type === 'put') checkPut(state, step, caller)
   for (const step of steps) {
     if (step.type === 'put') touch(oneKey(step.key), countKeptBytes(state, step))
@@ -172,7 +178,7 @@ export interface TransactionInput extends Transaction {
 
 export function transact(state: State, input: TransactionInput, ctx: Context): TransactionOutcome {
   const base = state.revision
-  const plan = prepare(state, input, input.caller)
+  const plan = prepare(state, input, input.caller, ctx.stateBytesMax)
   // A deletion allows growth, which must not let a put slip through.
   if (ctx.isMemoryFull && flatten(plan).some(({ type }) => type === 'put'))
     throw ctx.rejection('memory-full', `The memory of the group is full. ${roomAdvice}`)

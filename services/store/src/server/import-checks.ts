@@ -1,8 +1,18 @@
 // An import takes many commands. These checks tell before the first one whether the last one would succeed.
 
-import { checkAlarm, checkAttached, leaseBytes, roomAdvice, sizeOfChange } from '../machine/changes.ts'
+import { estimateRowBytes } from '@quorate/core'
+import { checkAttached } from '../machine/changes.ts'
 import { checkSameOwner } from '../machine/import.ts'
 import { listAttached } from '../machine/leases.ts'
+import {
+  checkAlarm,
+  estimateLeaseBytes,
+  estimatePointerBytes,
+  findQuota,
+  findShare,
+  type Quota,
+  roomAdvice,
+} from '../machine/quotas.ts'
 import type { Pausable } from '../machine/reads.ts'
 import {
   type Caller,
@@ -10,19 +20,20 @@ import {
   contains,
   type KeyRange,
   leaseKey,
+  type Position,
   reject,
   type StoreState,
+  shortValueBytesMax,
 } from '../machine/state.ts'
 import type { StoreNode } from './key-value-store.ts'
-
-/** The group counts more memory for a key than the quota does: 210 bytes more with a short value, 430 with a long one. */
-const memoryMarginBytes = 500
 
 export interface Growth {
   readonly keys: number
   readonly leases: number
   /** Size of the keys and their values. */
   readonly bytes: number
+  /** Size of the keys alone. */
+  readonly keyBytes: number
   /** These keys are first deleted, and the whole history is dropped. `null`: everything stays. */
   readonly replaced: KeyRange | null
 }
@@ -31,32 +42,67 @@ export interface Growth {
 export function* checkGrowth(
   node: StoreNode,
   state: StoreState,
-  { keys, leases, bytes, replaced }: Growth,
+  growth: Growth,
   { name, hasShare }: Caller,
 ): Pausable<void> {
   checkAlarm(state)
-  const needed = bytes + keys * sizeOfChange({ key: '', value: null }) + leases * leaseBytes
+  const { leases, replaced } = growth
+  const needed = estimateGrowth(growth, name)
   const kept = replaced === null ? state.bytes : yield* measureKept(state, replaced)
-  const { bytesMax, bytesPerClientMax } = state.config
   const { memory } = node.replica.status
-  const check = (setting: string, size: number, room: number): void => {
-    if (size <= room) return
+  const check = ({ bytesMax, setting }: Quota, used: number): void => {
+    if (needed <= bytesMax - used) return
     const what = leases === 0 ? 'keys' : 'keys and leases'
-    const problem = `The ${what} need ${size} bytes, but the setting ${setting} leaves room for ${Math.max(0, room)}`
+    const problem = `The ${what} need ${needed} bytes, but the setting ${setting} leaves room for ${Math.max(0, bytesMax - used)}`
     reject('full', `${problem}. Raise it, or make room${replaced === null ? `. ${roomAdvice}` : ''}`)
   }
-  check('store.bytesMax', needed, bytesMax - kept)
-  if (hasShare) check('store.bytesPerClientMax', needed, bytesPerClientMax - (state.accounts.get(name) ?? 0))
+  check(findQuota(state.config, memory.bytesMax), kept)
+  if (hasShare) check(findShare(state.config, memory.bytesMax), state.accounts.get(name) ?? 0)
   const keptMemory = Math.max(0, memory.bytes - (state.bytes - kept))
-  check('limits.stateBytesMax', needed + (keys + leases) * memoryMarginBytes, memory.bytesMax - keptMemory)
+  check({ bytesMax: memory.bytesMax, setting: 'limits.stateBytesMax' }, keptMemory)
 }
+
+/** Returns an upper bound. It assumes that as many values as possible are long, and that all keys are leased if one is. */
+function estimateGrowth({ keys, leases, bytes, keyBytes }: Growth, author: string): number {
+  const lease = leases === 0 ? null : 1n
+  const put = {
+    key: '',
+    createRevision: 0,
+    version: 0,
+    lease,
+    previous: importedPosition,
+    timeMs: 0,
+    by: author,
+  }
+  const estimate = (value: Change['value']): number => estimateKeyBytes(importedPosition, { ...put, value })
+  const longValues = Math.min(keys, Math.floor(Math.max(0, bytes - keyBytes) / shortValueBytesMax))
+  // `bytes` has each key once. But the rows that point to its change have it, too.
+  const contents = bytes + (lease === null ? 1 : 2) * keyBytes
+  const leaseBytes = estimateLeaseBytes({ id: 1n, ttlMs: 0, owner: author, isImplicit: false })
+  return (
+    contents +
+    longValues * estimate(new Uint8Array(0)) +
+    (keys - longValues) * estimate('') +
+    leases * leaseBytes
+  )
+}
+
+/** As long as the longest position: see `insertKey`. */
+const importedPosition = '0'.repeat(32)
+
+const estimateKeyBytes = (position: Position, change: Change): number =>
+  estimateRowBytes(position, change) + estimatePointerBytes(position, change)
 
 /** Returns the size of the store without its history, and without a range of keys. */
 function* measureKept({ keys, changes, leases }: StoreState, { from, below }: KeyRange): Pausable<number> {
-  let bytes = leases.size * leaseBytes
+  let bytes = 0
+  for (const [, lease] of leases) {
+    bytes += estimateLeaseBytes(lease)
+    yield
+  }
   for (const range of [{ below: from }, ...(below === undefined ? [] : [{ from: below }])])
     for (const [, position] of keys.range(range)) {
-      bytes += sizeOfChange(changes.get(position) as Change)
+      bytes += estimateKeyBytes(position, changes.get(position) as Change)
       yield
     }
   return bytes

@@ -303,6 +303,7 @@ export const queries = {
     input: strict({
       keys: count.describe('Number of keys'),
       bytes: count.describe('Size of all these keys and their values'),
+      keyBytes: count.default(0).describe('Size of these keys alone. The store keeps each several times'),
       leases: count.default(0).describe('Number of leases'),
       replaces: prefix
         .unwrap()

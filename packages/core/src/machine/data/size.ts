@@ -28,6 +28,10 @@ export function estimateBytes(value: unknown): number {
   return typeof value === 'object' && value !== null ? objectBytes(value) : slotBytes
 }
 
+/** Returns the bytes that a row of a table adds to the size of the state, without its entries in indexes. */
+export const estimateRowBytes = (key: string, value: unknown): number =>
+  16 + estimateBytes(key) + estimateBytes(value)
+
 function objectBytes(value: object): number {
   if (ArrayBuffer.isView(value)) return 250 + value.byteLength
   let bytes = 200

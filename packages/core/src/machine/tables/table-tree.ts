@@ -8,7 +8,7 @@ import { mix } from '../../digest.ts'
 import { Reader, read } from '../data/decode.ts'
 import { encode, encodeAll } from '../data/encode.ts'
 import { PackedValue } from '../data/frozen-copy.ts'
-import { estimateBytes } from '../data/size.ts'
+import { estimateRowBytes } from '../data/size.ts'
 import { BTree, countBelow, diffTrees } from '../sorted-tree.ts'
 import {
   emptyIndexes,
@@ -43,9 +43,6 @@ export interface EntryChange {
 
 /** Estimated memory of the shared nodes that a write copies. */
 const nodeBytes = 2000
-
-/** Returns the estimated memory of an entry, with its share of the tree. */
-const bytesOfEntry = (key: string, value: unknown): number => 16 + estimateBytes(key) + estimateBytes(value)
 
 /** Stored in place of the value `undefined`, to distinguish it from a missing key. */
 const storedUndefined = Symbol('undefined')
@@ -123,7 +120,7 @@ export class TableTree {
     this.#noteEntry(log, key, stored, move)
     if (stored !== undefined) this.#subtract(key, unstored(stored))
     this.hash.add(entry)
-    const bytes = bytesOfEntry(key, value)
+    const bytes = estimateRowBytes(key, value)
     this.#entryBytes += bytes
     this.#writtenBytes += bytes + nodeBytes
     this.#put(key, value)
@@ -260,7 +257,7 @@ export class TableTree {
 
   #subtract(key: string, value: unknown): void {
     this.hash.remove(encodeEntry(key, value))
-    this.#entryBytes -= bytesOfEntry(key, value)
+    this.#entryBytes -= estimateRowBytes(key, value)
   }
 
   #copy(indexes: TableIndexes | null, isSnapshot = false): TableTree {

@@ -160,7 +160,8 @@ export const jobQueries = {
       if (spec !== undefined) checkReach(identity, spec)
       return call.read((state) => {
         if (spec !== undefined) checkSpec(state, name, spec)
-        return measureChange(state, { name, spec, by: identity.name, hasShare: hasShare(identity) })
+        const limit = { stateBytesMax: call.node.replica.status.memory.bytesMax }
+        return measureChange(state, { name, spec, by: identity.name, hasShare: hasShare(identity) }, limit)
       })
     },
   }),

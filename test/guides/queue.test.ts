@@ -1,0 +1,58 @@
+// The queue in the README of @quorate/server works as printed, also while the memory is full.
+
+import { readFileSync, symlinkSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import type { Rejection } from '@quorate/core'
+import { MachineStage } from '@quorate/testkit'
+import { transformSync } from 'esbuild'
+import { test } from 'uvu'
+import { equal, is, throws } from 'uvu/assert'
+import { root } from '../../scripts/root.ts'
+import { temporaryFolder } from '../../scripts/temporary-folder.ts'
+
+interface Queue {
+  post(task: string): void
+  claim(): { readonly task: string; readonly receipt: string }
+  finish(receipt: string): void
+}
+
+async function openQueue() {
+  const readme = readFileSync(join(root, 'packages/server/README.md'), 'utf8')
+  const code = readme.split(/^```(?:ts)?$/m).find((block) => block.includes("name: 'queue'")) as string
+  const folder = temporaryFolder('queue')
+  symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'))
+  writeFileSync(join(folder, 'queue.mjs'), transformSync(code, { loader: 'ts' }).code)
+  const { queue } = await import(join(folder, 'queue.mjs'))
+  const stage = new MachineStage(queue.machine)
+  return { stage, submit: stage.submit as unknown as Queue }
+}
+
+const hasCode = (code: string) => (error: Rejection) => error.code === code
+
+test('workers drain the queue while the memory is full, and get the task of a dead one', async () => {
+  const { stage, submit } = await openQueue()
+  for (const task of 'abc') submit.post(task)
+  stage.setMemoryFull(true)
+  throws(() => submit.post('d'), hasCode('memory-full'))
+  is(submit.claim().task, 'a')
+  const work = (): string => {
+    const { task, receipt } = submit.claim()
+    submit.finish(receipt)
+    return task
+  }
+  equal([work(), work()], ['b', 'c'])
+  stage.advance(120_000)
+  is(work(), 'a')
+  stage.advance(120_000)
+  throws(() => submit.claim(), hasCode('empty'))
+})
+
+test('claims cannot add to a full memory without end', async () => {
+  const { stage, submit } = await openQueue()
+  for (let count = 0; count <= 1_000; count++) submit.post('a')
+  stage.setMemoryFull(true)
+  for (let count = 0; count < 1_000; count++) submit.claim()
+  throws(() => submit.claim(), hasCode('too-many-timers'))
+})
+
+test.run()
