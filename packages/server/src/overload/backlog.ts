@@ -8,8 +8,7 @@
 import { getHeapStatistics } from 'node:v8'
 import { TransientMap } from '@quorate/client/base'
 import { QuorateError } from '@quorate/core'
-import { type ClientKind, findKind } from './clients.ts'
-import { isUserClient } from './fair-scheduler.ts'
+import { type ClientKind, findKind, strangersShare } from './clients.ts'
 
 /** An eighth of the heap. docs/core/memory.md says what the rest is for. */
 const defaultBytesMax = Math.floor(getHeapStatistics().heap_size_limit / 8)
@@ -86,7 +85,7 @@ export class Backlog {
 
   /**
    * Counts bytes until the returned function is called. A client may reserve as much as is still free, so it always
-   * leaves room for others. This also holds for all users together, and for all strangers.
+   * leaves room for others. This also holds for all users together. All strangers get only a small part.
    *
    * @throws {QuorateError} `Overloaded`
    */
@@ -94,7 +93,8 @@ export class Backlog {
     const kind = findKind(client)
     const used =
       (this.#reservedByClient.get(client) ?? 0) + (kind === 'identities' ? 0 : this.#reservedByKind[kind])
-    if (used >= reservableShare * this.bytesMax - this.#reservedBytes)
+    const isOverShare = kind === 'strangers' && this.#reservedByKind[kind] >= strangersShare * this.bytesMax
+    if (isOverShare || used >= reservableShare * this.bytesMax - this.#reservedBytes)
       throw new QuorateError(
         'Overloaded',
         'This node has no memory left for further streams, waits and large inputs of this client. Try again, or ask another node',
@@ -138,6 +138,20 @@ export class Backlog {
     return sum
   }
 
+  /** Returns about the bytes that strangers keep beyond their share. They lose these first, so nobody must wait for them. */
+  countBorrowed(): number {
+    let sum = 0
+    for (const [{ client }, held] of this.#held)
+      if (findKind(client) === 'strangers') sum += this.#measure(held)
+    return Math.max(0, sum - strangersShare * this.bytesMax)
+  }
+
+  /** Returns the bytes of a holder, including its part of a shared response. */
+  #measure({ bytes, response }: Held): number {
+    const shared = response === null ? undefined : this.#shared.get(response)
+    return bytes + (shared === undefined ? 0 : shared.bytes / shared.holders)
+  }
+
   #addReserved(client: string, bytes: number): void {
     const own = (this.#reservedByClient.get(client) ?? 0) + bytes
     if (own === 0) this.#reservedByClient.delete(client)
@@ -168,24 +182,29 @@ export class Backlog {
     else this.#shared.set(response, shared)
   }
 
-  /** Beyond the limit, frees an eighth of it immediately, because this looks at all holders. All users count as one. */
+  /**
+   * Beyond the limit, frees an eighth of it immediately, because this looks at all holders. All users count as one, and so
+   * do all strangers. But strangers first lose what they have borrowed.
+   */
   #makeRoom(): void {
     if (this.#heldBytes <= this.heldBytesMax) return
-    const users = new Map<string, Share[]>()
-    const others = new Map<string, Share[]>()
-    for (const [holder, { bytes, response }] of this.#held) {
-      const shared = response === null ? undefined : this.#shared.get(response)
-      const sharedBytes = shared === undefined ? 0 : shared.bytes / shared.holders
-      const clients = isUserClient(holder.client) ? users : others
-      const queue = clients.get(holder.client) ?? []
-      queue.push({ holder, bytes: bytes + sharedBytes })
-      clients.set(holder.client, queue)
+    const byClient = new Map<string, Share[]>()
+    for (const [holder, held] of this.#held) {
+      const queue = byClient.get(holder.client) ?? []
+      queue.push({ holder, bytes: this.#measure(held) })
+      byClient.set(holder.client, queue)
     }
-    // Small holders free almost nothing. One may also be another client at this address that is not authenticated yet.
-    for (const queue of [...users.values(), ...others.values()])
+    const queues: Record<ClientKind, Share[][]> = { identities: [], users: [], strangers: [] }
+    for (const [client, queue] of byClient) {
+      // Small holders free almost nothing. One may also be another client at this address that is not authenticated yet.
       queue.sort((a, b) => Number(a.bytes < smallBytes) - Number(b.bytes < smallBytes))
-    const allUsers = mergeLargestFirst([...users.values()])
-    for (const { holder } of mergeLargestFirst([allUsers, ...others.values()])) {
+      queues[findKind(client)].push(queue)
+    }
+    const strangers = mergeLargestFirst(queues.strangers)
+    let borrowers = 0
+    for (let bytes = this.countBorrowed(); bytes > 0; ) bytes -= (strangers[borrowers++] as Share).bytes
+    const others = [strangers.slice(borrowers), mergeLargestFirst(queues.users), ...queues.identities]
+    for (const { holder } of [...strangers.slice(0, borrowers), ...mergeLargestFirst(others)]) {
       if (this.#heldBytes <= (this.heldBytesMax * 7) / 8) return
       this.delete(holder)
       holder.disconnect()

@@ -5,6 +5,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Backlog, Holder } from './backlog.ts'
+import { findKind } from './clients.ts'
 
 const defaultLongBytes = 64 * 1024
 
@@ -113,6 +114,9 @@ export class Backpressure {
     const all = this.#backlog.heldBytes + bytes
     if (all <= Math.min(windowBytes, this.#backlog.heldBytesMax)) return true
     const own = this.#backlog.countActive(client, longBytes, performance.now() - stalledMs)
-    return own === 0 || (own + bytes <= windowBytes && all <= this.#backlog.heldBytesMax - windowBytes)
+    if (own === 0) return true
+    if (own + bytes > windowBytes) return false
+    const excess = all + windowBytes - this.#backlog.heldBytesMax
+    return excess <= 0 || (findKind(client) !== 'strangers' && excess <= this.#backlog.countBorrowed())
   }
 }

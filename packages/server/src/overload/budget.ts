@@ -1,9 +1,6 @@
 // Shares memory among clients. Each kind of client has a separate total.
 
-import { type ClientKind, findKind } from './clients.ts'
-
-/** The part of the total that strangers get. A client with a token is one only until its first call is admitted. */
-const strangersShare = 1 / 16
+import { type ClientKind, findKind, strangersShare } from './clients.ts'
 
 export class Budget {
   readonly #byClient = new Map<string, number>()

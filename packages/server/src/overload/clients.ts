@@ -6,6 +6,9 @@ import type { Identity } from '@quorate/client'
 /** `strangers` are not admitted yet, were rejected, or use a route that needs no token. */
 export type ClientKind = 'identities' | 'users' | 'strangers'
 
+/** The part of a memory limit that all strangers get. A client with a token is one only until its first call is admitted. */
+export const strangersShare = 1 / 16
+
 /** Returns the name of a client until it is admitted. */
 export const nameStranger = (address: string | undefined): string => `address ${address}`
 

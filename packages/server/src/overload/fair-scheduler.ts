@@ -21,9 +21,6 @@ type Queues = Readonly<Record<Stage, Task[]>>
 /** The client of all work for which no client is known. */
 export const nobody = ''
 
-/** Returns whether a client is a user of a service. */
-export const isUserClient = (client: string): boolean => findKind(client) === 'users'
-
 /** The connection or the call for which a task runs. A client's name alone stands for one that never closes. */
 export type Requester = string | { readonly client: string; readonly isOpen: boolean }
 

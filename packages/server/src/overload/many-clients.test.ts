@@ -1,9 +1,11 @@
 // A service can have any number of users, and a stranger any number of addresses. So a limit for each client is not enough.
 
+import { setImmediate as turn } from 'node:timers/promises'
 import { test } from 'uvu'
-import { equal, is, ok } from 'uvu/assert'
+import { equal, is, ok, throws } from 'uvu/assert'
 import { RequestError } from '../errors.ts'
 import { Backlog } from './backlog.ts'
+import { Backpressure } from './backpressure.ts'
 import { FairScheduler } from './fair-scheduler.ts'
 import { Quota } from './limits.ts'
 
@@ -55,6 +57,48 @@ test('users who fill the backlog lose their own connections, although an operato
   for (let count = 0; count < 39; count++) hold(`identity user:${count}`, 20_000)
   hold('identity root', 100_000)
   equal([lost.length, lost.includes('identity root')], [9, false])
+})
+
+/** Fills a backlog of 32 MiB with the unread responses of many addresses. */
+function fillWithStrangers() {
+  const backlog = new Backlog(32 * 1024 * 1024)
+  const lost: string[] = []
+  const hold = (client: string, bytes: number): void =>
+    backlog.set({ client, disconnect: () => lost.push(client) }, bytes)
+  for (let count = 0; count < 300; count++) hold(`address ${count}`, 100_000)
+  return { backlog, lost, hold }
+}
+
+test('strangers lose their connections first, unless they keep little', () => {
+  const { backlog, lost, hold } = fillWithStrangers()
+  for (let count = 0; count < 25; count++) hold('identity root', 1_000_000)
+  equal([lost.length > 200, lost.includes('identity root')], [true, false])
+  for (let count = 0; count < 25; count++) hold('identity root', 1_000_000)
+  const strangers = 300 - lost.filter((client) => client !== 'identity root').length
+  ok(strangers >= 20 && strangers <= 21 && backlog.bytes <= backlog.bytesMax, `${strangers}`)
+})
+
+test('the unread responses of strangers do not delay the long responses of an identity', async () => {
+  const { backlog, hold } = fillWithStrangers()
+  const call = { client: 'identity root', isOpen: true, stalledMs: 600_000, keep() {} }
+  const backpressure = new Backpressure(backlog)
+  let sent = 0
+  const send = ({ length }: string): void => {
+    hold(call.client, length)
+    sent += 1
+  }
+  for (let count = 0; count < 5; count++) {
+    void backpressure.respond(call, { requestBytes: 0, build: () => 'x'.repeat(100_000), send })
+    await turn()
+  }
+  call.isOpen = false
+  is(sent, 5)
+})
+
+test('all strangers together reserve only a sixteenth of the backlog', () => {
+  const backlog = new Backlog(1_600_000)
+  for (let count = 0; count < 10; count++) backlog.reserve(`address ${count}`, 10_000)
+  throws(() => backlog.reserve('address 10', 10_000), /no memory left/)
 })
 
 test.run()
