@@ -14,40 +14,29 @@ import {
   type Client,
   type Effort,
   holderKey,
-  type Lock,
   type NamedValue,
   ownerKey,
   type Request,
   requestKey,
   type Session,
   tokenKey,
+  unused,
 } from './state.ts'
 import type { Draft } from './tables.ts'
 
 /** The part of the group's memory that each client gets by default. */
 const clientFraction = 1 / 8
 
-/** Stands for any record of a lock, because only `delayedFor` changes its size. */
-const anyLock: Lock = {
-  permits: 0,
-  used: 0,
-  holders: 0,
-  waiters: 0,
-  delayedUntilMs: 0,
-  delayedFor: '',
-  values: 0,
-}
-
 /** Returns the bytes of a blocked lock, with its timer. */
 export const bytesOfDelay = (lock: string, client: string): number =>
-  estimateRowBytes(lock, { ...anyLock, delayedFor: client }) + estimateTimerBytes(lock, lock)
+  estimateRowBytes(lock, { ...unused, delayedFor: client }) + estimateTimerBytes(lock, lock)
 
 export const bytesOfSession = (id: string, session: Session): number =>
   estimateRowBytes(id, session) + estimateTimerBytes(id, id)
 
 /** Returns the bytes of a named value, and of the record that it keeps for its lock. */
 export const bytesOfValue = (key: string, named: NamedValue): number =>
-  estimateRowBytes(key, named) + estimateRowBytes(key, anyLock)
+  estimateRowBytes(key, named) + estimateRowBytes(key, unused)
 
 /**
  * Returns the bytes of a request, with its rows in all tables. They are the same while it waits and once it is granted,
@@ -62,7 +51,7 @@ export function bytesOfRequest(request: Request): number {
     estimateTimerBytes(key, key)
   for (const want of wants)
     bytes +=
-      estimateRowBytes(want.lock, anyLock) +
+      estimateRowBytes(want.lock, unused) +
       estimateRowBytes(holderKey(want, request), key) +
       estimateRowBytes(tokenKey(want.lock, Number.MAX_SAFE_INTEGER), 0)
   return bytes

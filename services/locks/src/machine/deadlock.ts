@@ -10,8 +10,8 @@ import { countWork, hasBudget } from './budgets.ts'
 import type { LockContext } from './events.ts'
 import { covers } from './grant.ts'
 import { reject } from './rejections.ts'
-import { type Lock, lockPrefix, placeKey, type Request, requestKey, type Want } from './state.ts'
-import { type Draft, fits, requestsOfOwner, unused, withHold } from './tables.ts'
+import { type Lock, lockPrefix, placeKey, type Request, requestKey, unused, type Want } from './state.ts'
+import { type Draft, fits, requestsOfOwner, withHold } from './tables.ts'
 
 /** One wait in a cycle. */
 export interface CycleStep {

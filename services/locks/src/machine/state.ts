@@ -81,6 +81,18 @@ export interface Lock {
   readonly revision: number
 }
 
+/** Stands in for the missing record of an unused lock. */
+export const unused: Lock = {
+  permits: 0,
+  used: 0,
+  holders: 0,
+  waiters: 0,
+  delayedUntilMs: 0,
+  delayedFor: '',
+  values: 0,
+  revision: 0,
+}
+
 /** A value that a holder has left at a lock for others to read. It stays when the lock is released. */
 export interface NamedValue {
   readonly client: string

@@ -17,6 +17,7 @@ import {
   requestKey,
   type Session,
   tokenKey,
+  unused,
   type Want,
 } from './state.ts'
 
@@ -131,18 +132,6 @@ function leaveQueues(state: Draft, { wants, sequence }: Request): void {
 }
 
 type Locks = Pick<LockState, 'locks' | 'lastRevision'>
-
-/** Stands in for the missing record of an unused lock. */
-export const unused: Lock = {
-  permits: 0,
-  used: 0,
-  holders: 0,
-  waiters: 0,
-  delayedUntilMs: 0,
-  delayedFor: '',
-  values: 0,
-  revision: 0,
-}
 
 /** Returns the number of permits of the semaphore that `want` names; 0 for an ordinary lock. */
 export const permitsOf = (want: Want): number => (want.mode === 'permits' ? want.of : 0)
