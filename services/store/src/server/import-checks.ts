@@ -70,7 +70,7 @@ function estimateGrowth({ keys, leases, bytes, keyBytes }: Growth, author: strin
     createRevision: 0,
     version: 0,
     lease,
-    previous: importedPosition,
+    previous: null,
     timeMs: 0,
     by: author,
   }
@@ -87,7 +87,7 @@ function estimateGrowth({ keys, leases, bytes, keyBytes }: Growth, author: strin
   )
 }
 
-/** As long as the longest position: see `insertKey`. */
+/** As long as the position of an imported key. A put has a shorter one, but may also point to an earlier change. */
 const importedPosition = '0'.repeat(32)
 
 const estimateKeyBytes = (position: Position, change: Change): number =>
