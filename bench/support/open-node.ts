@@ -1,6 +1,6 @@
 import type { Machine } from '@quorate/core'
 import { cpgTransport } from '@quorate/cpg-transport'
-import { type OpenNode, openNode, type Service } from '@quorate/server'
+import { type NodeOptions, type OpenNode, openNode, type Service } from '@quorate/server'
 import { openStorage } from '@quorate/storage'
 import { patientLimits } from './bench-cluster.ts'
 
@@ -9,6 +9,7 @@ export async function openBenchNode<M extends Machine>(
   service: Service<M>,
   group: string,
   path: string,
+  limits: NodeOptions['limits'] = {},
 ): Promise<OpenNode<M>> {
   // Turns the determinism guard off, as in production.
   process.env['NODE_ENV'] = 'production'
@@ -17,7 +18,7 @@ export async function openBenchNode<M extends Machine>(
     group,
     transport: cpgTransport(),
     storage,
-    limits: patientLimits,
+    limits: { ...patientLimits, ...limits },
     insecure: true,
     log: null,
   })
