@@ -99,7 +99,7 @@ export class ReadCall implements QueryCall {
       const wake = (): void => {
         if (ends.length === 0) return
         for (const end of ends.splice(0)) end()
-        this.#scheduler.run(this.#peer.client, 'handle', lookAgain)
+        void this.schedule(lookAgain)
       }
       const sleep = (cancel: () => void): void => {
         hold.addEventListener('abort', wake)
@@ -119,6 +119,11 @@ export class ReadCall implements QueryCall {
         hold.aborted || node.replica.status.primary ? look() : sleep(node.replica.on('primary', wake))
       look()
     })
+  }
+
+  /** Runs a task in the client's turn. */
+  protected schedule<T>(task: () => T): T | Promise<T> {
+    return this.#scheduler.call(this.#peer.client, 'handle', task)
   }
 
   /** After the switch to a later version, `node.state` is the initial state. No client may take it for the truth. */
@@ -262,7 +267,7 @@ export class CommandCall extends ReadCall implements Call {
       if (hold.aborted) break
       // The waiting calls take turns. Otherwise, one new task would cost a command for each idle worker.
       const turn = (lastRetries.get(node) ?? Promise.resolve()).then(() =>
-        !hold.aborted && isDue(node.state) ? attempt() : null,
+        this.schedule(() => (!hold.aborted && isDue(node.state) ? attempt() : null)),
       )
       lastRetries.set(node, Promise.allSettled([turn]))
       success = await turn
