@@ -140,6 +140,19 @@ export const watchScenarios: Readonly<Record<string, () => Promise<void>>> = {
     assert.ok(snapshots.every(({ value, error }) => value === first && error === undefined))
   }),
 
+  'a live value is not live while its sync gets no response': scenario(
+    [{ webSocket: false }],
+    async (scene) => {
+      const { user, live } = await subscribe(scene, 'size', { silenceMs: 6_000 })
+      // This leaves an idle connection, which the next request uses. The probes get through on another.
+      await scene.act(() => user.admin.query.time())
+      scene.loseResponses()
+      const outcome = scene.attempt(() => user.sync())
+      await scene.cluster.until('the value notices the silence', () => !live.getSnapshot().isLive, 6_500)
+      assert.deepEqual([await outcome, live.getSnapshot().isLive], ['ok', true])
+    },
+  ),
+
   'rows are sorted, and keep their identity even if the watch starts over': scenario(
     [{ isPrevious: true }],
     async (scene) => {

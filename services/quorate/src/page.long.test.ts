@@ -267,6 +267,18 @@ test('a request that no node has answered is repeated', async (context) => {
   await page.locator('.changes li').waitFor()
 })
 
+test('the page says so while no node responds', async ({ show }) => {
+  const page = await show('overview', overHttp)
+  const alert = page.getByRole('alert').filter({ hasText: 'No node responds' })
+  await page.getByLabel('Node that serves this page').last().waitFor()
+  await page.route('**/watches/**', (route) => route.abort())
+  // This restarts the streams. They never become live.
+  await page.getByRole('combobox', { name: 'Node that serves this page' }).selectOption('2')
+  await alert.waitFor()
+  await page.unrouteAll()
+  await alert.waitFor({ state: 'detached' })
+})
+
 test('the state can be seen as it was before a change', async (context) => {
   const { replica } = context.group.node(2)
   const paint = (description: string) =>

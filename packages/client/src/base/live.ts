@@ -167,23 +167,30 @@ class LiveValue implements Live<unknown> {
 
   async #read(signal: AbortSignal): Promise<void> {
     const { nodes, codec, request } = this.#source
+    const markLost = (): void => {
+      if (!signal.aborted) this.#publish({ ...this.#snapshot, isLive: false })
+    }
+    // After `sync`, the value stays live while the stream opens again, but not for longer than a stream may be silent.
+    const timer = setTimeout(markLost, nodes.silenceMs)
     let requests = 0
     const next = (position: string | undefined): Request => {
       this.#served = [...(this.#served ?? []), ...this.#waiting.splice(0)]
       // Only a lost stream or a failed attempt leads to a further request.
-      if (requests++ > 0) this.#publish({ ...this.#snapshot, isLive: false })
+      if (requests++ > 0) markLost()
       return { ...request, call: { ...request.call, position } }
     }
     const options = { position: this.#position, untilMs: Number.POSITIVE_INFINITY, movesOn: true }
     try {
       for await (const batch of readBatches(this.#source, next, signal, options)) {
-        if (signal.aborted) return
+        signal.throwIfAborted()
         if (batch === null) continue
+        clearTimeout(timer)
         const value = applyBatch(this.#snapshot.value, batch, codec)
         this.#retryMs = retryMs.first
         this.#accept({ value, isLive: true, error: undefined, url: batch.url }, batch.position)
       }
     } catch (cause) {
+      clearTimeout(timer)
       if (signal.aborted) return
       const error =
         cause instanceof ServiceError ? cause : new ServiceError('unexpected-response', `${cause}`, { cause })

@@ -100,7 +100,7 @@ export class Nodes {
   readonly deadlineMs: number
   /** Time by which a stall extends the deadline of a request, in milliseconds. */
   readonly extensionMs: number
-  readonly #silenceMs: number
+  readonly silenceMs: number
   readonly #options: NodesOptions
   /** The nodes of `urls`. */
   readonly #given: readonly Node[]
@@ -128,7 +128,7 @@ export class Nodes {
     checkDuration('deadlineMs', deadlineMs)
     checkDuration('outageDeadlineMs', outageDeadlineMs)
     checkDuration('silenceMs', silenceMs, 1, dayMs)
-    this.#silenceMs = silenceMs
+    this.silenceMs = silenceMs
     this.responseTimeoutMs = responseTimeoutMs
     this.deadlineMs = deadlineMs
     this.extensionMs = outageDeadlineMs > deadlineMs ? outageDeadlineMs - deadlineMs : 0
@@ -213,7 +213,7 @@ export class Nodes {
     const limitMs = Math.max(responseTimeoutMs, leftMs)
     const attempt = node.send(
       request,
-      { responseTimeoutMs, limitMs, silenceMs: this.#silenceMs, isUrgent, movesOn },
+      { responseTimeoutMs, limitMs, silenceMs: this.silenceMs, isUrgent, movesOn },
       signal,
     )
     if (retries === undefined) return { node, attempt, result: await attempt.outcome }
