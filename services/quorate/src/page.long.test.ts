@@ -443,8 +443,10 @@ test('the End key leads to older entries, even after thousands of new ones', asy
   }
   await page.getByRole('button', { name: 'Pause' }).click()
   await waitUntil(async () => {
+    const before = await size()
     await list.press('End')
-    // Check after each press: the next one may scroll past `oldest`, to entries from before this test.
+    // Check after the response to each press: the next one may scroll past `oldest`, to entries from before this test.
+    await waitUntil(async () => (await size()) > before || (await oldest.count()) === 1)
     return (await oldest.count()) === 1
   })
 })
