@@ -80,17 +80,14 @@ export const bench: Bench = {
 /** Starts the nodes. Returns the processes of the callers and of the watchers. */
 async function start(cluster: BenchCluster, teams: number): Promise<readonly [LineProgram, LineProgram]> {
   const folder = diskFolder()
-  const command = (name: string, ...args: string[]) =>
-    sourceCommand(new URL(`watches/${name}.ts`, import.meta.url), ...args)
+  const nodeProgram = new URL('watches/node.ts', import.meta.url)
+  const clientProgram = new URL('watches/clients.ts', import.meta.url)
+  const url = `http://${cluster.node(1).address}:${port}`
   const nodes = cluster.servers.map(
-    (node) => new LineProgram(node, command('node', join(folder, `${node.id}`)), []),
+    (node) => new LineProgram(node, sourceCommand(nodeProgram, join(folder, `${node.id}`)), []),
   )
   const startClients = () =>
-    new LineProgram(
-      cluster.client,
-      command('clients', `http://${cluster.node(1).address}:${port}`, `${teams}`),
-      [],
-    )
+    new LineProgram(cluster.client, sourceCommand(clientProgram, url, `${teams}`), [])
   const clients = [startClients(), startClients()] as const
   await Promise.all([...nodes, ...clients].map((each) => each.respond()))
   return clients
