@@ -13,6 +13,9 @@ export type CountedPeer = Pick<Peer, 'client' | 'bytes' | 'isClosed' | 'onClose'
 /** A smaller input takes no more than its call does anyway. It counts only in a wait, so renewals and releases always pass. */
 const smallBytes = 8 * 1024
 
+/** Memory of a wait or a stream, apart from its request: its timers, its signal, and its place among the readers. */
+const waitBytes = 4 * 1024
+
 /** Returns the memory of a decoded input. A character takes up to two bytes. */
 export const estimateInputBytes = ({ bytes, values }: JsonSize): number => jsonValueBytes * values + 2 * bytes
 
@@ -30,7 +33,7 @@ export function reserveCall(
   waits: boolean,
 ): (() => void) | null {
   if (!waits && inputBytes < smallBytes) return null
-  const giveBack = backlog.reserve(clientName(peer.client), inputBytes + (waits ? peer.bytes : 0))
+  const giveBack = backlog.reserve(clientName(peer.client), inputBytes + (waits ? peer.bytes + waitBytes : 0))
   return () => {
     if (peer.isClosed) giveBack()
     else peer.onClose(giveBack)

@@ -1,155 +1,325 @@
-// A node in a process of its own, and clients that open calls there and never read them.
+// Stalls as many calls of each kind as their quotas allow, while the state changes. The node has a heap of 256 MB. It must
+// survive, and respond to probes. The kinds come from the OpenAPI document and from etcd's protocol.
+//
+// An argument selects cases by their names, as a regular expression.
 
-import { type ChildProcess, fork } from 'node:child_process'
-import { once } from 'node:events'
-import { type IncomingMessage, request } from 'node:http'
-import { connect as connectHttp2 } from 'node:http2'
-import { connect } from 'node:net'
-import { text } from 'node:stream/consumers'
-import type { EtcdTarget } from '../../../../test/support/overload/etcd-targets.ts'
-import { RawSocket } from '../../../../test/support/raw-socket.ts'
+import { holdMsMax } from '@quorate/client/base'
+import { test } from 'uvu'
+import { equal, is, ok } from 'uvu/assert'
+import { readRoutes } from '../../../../test/support/openapi.ts'
+import { listEtcdTargets, makeTarget } from '../../../../test/support/overload/etcd-targets.ts'
+import { isOperation } from '../../../../test/support/raw-socket.ts'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
-import type { Question } from './stalls-node.test-support.ts'
+import { StalledNode } from './stalled-node.test-support.ts'
 
-export interface Stalled {
-  readonly method: string
-  readonly path: string
-  readonly body: string
-  readonly token: string
-  readonly holdMs?: number | undefined
+/** Changes the state, and replaces as much of it as it can. It may return fields for the input of the next calls. */
+type Change = (node: StalledNode, round: number) => Promise<object | undefined>
+
+interface Case {
+  /** A route such as `GET /backup`, or a method of etcd such as `KV/Txn`. */
+  readonly kind: string
+  readonly remark?: string
+  readonly input?: object
+  readonly change: Change
+  /** Calls of each client. Default: its quota. */
+  readonly count?: number
+  /** Default: one operator. */
+  readonly tokens?: readonly string[]
+  /** Each round changes the state, and adds two calls, which could keep that state. All other calls follow. */
+  readonly rounds?: number
+  /** The change that follows the last call. Default: `change`. */
+  readonly finish?: Change
+  readonly heapMib?: number
+  /** True if the node may reject the calls, because it has no room for such a response. */
+  readonly isTooLarge?: true
 }
 
-export class StalledNode implements AsyncDisposable {
-  readonly url: string
-  /** Number of stalled calls that were sent, and how many of them have each HTTP status or code of gRPC so far. */
-  readonly calls = { sent: 0, outcomes: new Map<string, number>() }
-  readonly #child: ChildProcess
-  readonly #path: string
-  readonly #disconnects: (() => void)[] = []
+const rewriteNotes: Change = (node, round) =>
+  node.post('/commands/notes/rewrite', round).then(() => undefined)
 
-  private constructor(child: ChildProcess, { url, path }: { url: string; path: string }) {
-    this.url = url
-    this.#child = child
-    this.#path = path
-  }
-
-  static async open(heapMib: number): Promise<StalledNode> {
-    const child = fork(new URL('stalls-node.test-support.ts', import.meta.url), {
-      execArgv: [...process.execArgv, '--expose-gc', `--max-old-space-size=${heapMib}`],
-    })
-    return new StalledNode(child, await receive(child))
-  }
-
-  /** @throws {Error} the node has aborted */
-  ask(question: Question): Promise<number> {
-    const answer = receive<number>(this.#child)
-    this.#child.send(question, () => {})
-    return answer
-  }
-
-  untilIdle(): Promise<void> {
-    return waitUntil(async () => (await this.ask('load')) < 0.1 && (await this.ask('load')) < 0.1)
-  }
-
-  /** Sends a request of a well-behaved client, on a new connection. */
-  async send(
-    method: string,
-    path: string,
-    input?: unknown,
-    token = 'bob',
-  ): Promise<{ status: number; body: string }> {
-    const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/json' }
-    const sent = request({ socketPath: this.#path, path, method, headers, agent: false })
-    const [response] = (await once(sent.end(JSON.stringify(input)), 'response')) as [IncomingMessage]
-    return { status: response.statusCode ?? 0, body: await text(response) }
-  }
-
-  /** Like `send`, but returns the parsed response. It waits while the store is full, until a compaction has ended. */
-  async post<Response>(path: string, input: unknown, token?: string): Promise<Response> {
-    const { status, body } = await waitUntil(async () => {
-      const response = await this.send('POST', path, input, token)
-      return response.status !== 507 && !response.body.includes('database space exceeded') && response
-    })
-    if (status !== 200) throw new Error(`${path} has failed: ${status} ${body}`)
-    return JSON.parse(body)
-  }
-
-  async stallHttp({ method, path, body, token, holdMs }: Stalled, count: number): Promise<void> {
-    const head = `${method} ${path}${holdMs ? `?holdMs=${holdMs}` : ''} HTTP/1.1\r\nhost: localhost\r\n`
-    const headers = `authorization: Bearer ${token}\r\ncontent-type: application/json\r\ncontent-length: ${body.length}`
-    for (let left = count; left > 0; left--) {
-      const socket = connect(this.#path)
-      await once(socket, 'connect')
-      this.#disconnects.push(() => socket.destroy())
-      // The node may disconnect an attacker at any time.
-      socket.on('error', () => {}).write(`${head}${headers}\r\n\r\n${body}`)
-      socket.once('data', (bytes: Buffer) => {
-        socket.pause()
-        this.#note(bytes.toString('latin1', 9, 12))
-      })
-    }
-    this.calls.sent += count
-  }
-
-  /** Without pongs, the node sends only short messages and the first parts. */
-  openWebSocket(): Promise<RawSocket> {
-    return RawSocket.open('http://localhost', {
-      createConnection: () => connect(this.#path),
-      autoPong: false,
-    })
-  }
-
-  async stallWebSocket({ path, body, token, holdMs }: Stalled, count: number): Promise<void> {
-    const socket = await this.openWebSocket()
-    socket.webSocket.on('error', () => {})
-    this.#disconnects.push(() => socket.webSocket.terminate())
-    for (let left = count; left > 0; left--)
-      void socket.begin(path, { token, body, options: { holdMs } }).then(({ status }) => {
-        if (status !== 0) this.#note(`${status}`)
-      })
-    this.calls.sent += count
-  }
-
-  async stallGrpc({ grpcPath, bytes, takesStream }: EtcdTarget, token: string, count: number): Promise<void> {
-    const createConnection = () => connect(`${this.#path}-http2`)
-    const session = connectHttp2('http://localhost', { createConnection, maxSessionMemory: 1_000 })
-    await once(session, 'remoteSettings')
-    session.on('error', () => {})
-    this.#disconnects.push(() => session.destroy())
-    const head = Buffer.alloc(5)
-    head.writeUInt32BE(bytes.length, 1)
-    const headers = { ':method': 'POST', ':path': grpcPath, 'content-type': 'application/grpc', token }
-    for (let left = count; left > 0; left--) {
-      const stream = session.request(headers).on('error', () => {})
-      stream.on('response', (fields) => this.#note(`grpc ${fields['grpc-status'] ?? 0}`))
-      stream[takesStream ? 'write' : 'end'](Buffer.concat([head, bytes]))
-    }
-    this.calls.sent += count
-  }
-
-  /** Closes the connections of all stalled calls. */
-  disconnect(): void {
-    for (const disconnect of this.#disconnects.splice(0)) disconnect()
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    this.disconnect()
-    if (this.#child.kill('SIGKILL')) await once(this.#child, 'exit')
-  }
-
-  #note(outcome: string): void {
-    const { outcomes } = this.calls
-    outcomes.set(outcome, (outcomes.get(outcome) ?? 0) + 1)
-  }
+async function putAll(node: StalledNode, keys: readonly object[]): Promise<undefined> {
+  const { result } = await node.post<{ result: object }>('/commands/store/putAll', { keys })
+  await node.post('/commands/store/compact', result)
 }
 
-function receive<Message>(child: ChildProcess): Promise<Message> {
-  return new Promise((resolve, reject) => {
-    const fail = (): void => reject(new Error(`The node has aborted (${child.signalCode ?? child.exitCode})`))
-    if ((child.signalCode ?? child.exitCode) !== null) return fail()
-    child.once('exit', fail).once('message', (message) => {
-      child.off('exit', fail)
-      resolve(message as Message)
+const putSmallKeys: Change = (node, round) =>
+  putAll(
+    node,
+    Array.from({ length: 9_000 }, (_, key) => ({ key: `app/${key}`, value: `${round}` })),
+  )
+
+const largeValue = (round: number): string => `${round}`.padEnd(1_500_000)
+
+const putLargeValue: Change = (node, round) => putAll(node, [{ key: 'app/large', value: largeValue(round) }])
+
+const putMediumValues: Change = async (node, round) => {
+  for (let part = 0; part < 4; part++)
+    await putAll(
+      node,
+      Array.from({ length: 100 }, (_, key) => ({
+        key: `app/${part}/${key}`,
+        value: `${round}`.padEnd(14_000),
+      })),
+    )
+}
+
+/** The key `app/large` is the oldest below `app`, so it holds etcd's lock. Each round has a new lease that waits. */
+const proclaimLargeValue: Change = async (node, round) => {
+  await putLargeValue(node, round)
+  await node.post('/v3/lease/grant', { ID: round + 1, TTL: 3_600 })
+  return { lease: round + 1 }
+}
+
+const holder = { session: 'bob:holder', id: 'held' }
+const waiter = { session: 'ann:waiter', id: 'waits', wants: [{ lock: 'busy', mode: 'exclusive' }] }
+
+/** Also rewrites the notes, because a call could keep the state of all services. */
+const proclaim: Change = async (node, round) => {
+  await rewriteNotes(node, round)
+  await node.post('/commands/locks/keepAlive', { session: holder.session })
+  await node.post('/commands/locks/proclaim', { ...holder, value: `${round}` })
+}
+
+/** Returns the tag for which polls of the lock wait. */
+const readTag: Change = async (node) => {
+  const { result } = await node.post<{ result: { tag: string } }>('/queries/locks/get', { lock: 'busy' })
+  return { seen: result.tag }
+}
+
+const proclaimOften: Change = async (node) => {
+  using socket = await node.openWebSocket()
+  const send = (_: unknown, value: number) =>
+    socket.call('/commands/locks/proclaim', {
+      token: 'bob',
+      body: JSON.stringify({ ...holder, value: `${value}` }),
     })
+  for (const [status, body] of await Promise.all(Array.from({ length: 2_000 }, send))) is(status, 200, body)
+}
+
+const changeJobs: Change = async (node, round) => {
+  await rewriteNotes(node, round)
+  await node.post('/commands/jobs/put', {
+    job: `job${round}`,
+    spec: { handler: 'work', input: 'x'.repeat(9_000) },
   })
+  await node.post('/commands/jobs/run', { job: `job${round}` })
+}
+
+const prefix = { key: btoa('app/'), range_end: btoa('app0') }
+const readOften = Array(44).fill({ request_range: { key: btoa('app/large') } })
+const fragments = { create_request: { ...prefix, fragment: true, prev_kv: true } }
+const users = Array.from({ length: 10 }, (_, place) => `user${place}`)
+const operators = ['ann', 'cat', 'dan']
+const contest = { input: { name: btoa('app') }, change: proclaimLargeValue, rounds: 100 }
+const losses = { session: waiter.session }
+const manyPolls = {
+  input: { ...holder, until: 'lost' },
+  count: 9_900,
+  rounds: 0,
+  change: proclaim,
+  finish: proclaimOften,
+}
+
+const ofUser: readonly Case[] = [
+  { kind: 'POST /watches/notes/table', change: rewriteNotes },
+  { kind: 'POST /watches/notes/table', remark: 'many users', change: rewriteNotes, tokens: users },
+  { kind: 'POST /watches/notes/value', change: rewriteNotes },
+  { kind: 'POST /events/notes', change: rewriteNotes },
+  { kind: 'POST /commands/notes/enter', input: {}, change: rewriteNotes },
+  {
+    kind: 'POST /commands/notes/enter',
+    remark: 'large',
+    input: { text: 'x'.repeat(30_000) },
+    change: rewriteNotes,
+  },
+  { kind: 'POST /queries/notes/untilOpen', change: rewriteNotes, tokens: operators },
+  { kind: 'POST /queries/notes/untilOpen', remark: 'many users', change: rewriteNotes, tokens: users },
+]
+
+const ofServices: readonly Case[] = [
+  { kind: 'POST /watches/admin/status', change: rewriteNotes },
+  { kind: 'POST /watches/admin/timeline', change: rewriteNotes },
+  { kind: 'POST /watches/admin/log', change: putMediumValues },
+  { kind: 'GET /backup', change: rewriteNotes, count: 4, tokens: operators },
+
+  { kind: 'POST /commands/locks/acquire', input: waiter, change: proclaim },
+  { kind: 'POST /queries/locks/request', input: { ...losses, id: waiter.id }, change: proclaim },
+  {
+    kind: 'POST /queries/locks/get',
+    input: { lock: 'busy' },
+    change: (node, round) => rewriteNotes(node, round).then(() => readTag(node, round)),
+  },
+  { kind: 'POST /queries/locks/request', remark: '2,000 changes', ...manyPolls },
+  {
+    kind: 'POST /queries/locks/request',
+    remark: '2,000 changes, and room for all polls',
+    ...manyPolls,
+    heapMib: 4_096,
+  },
+  { kind: 'POST /watches/locks/changes', input: {}, change: proclaim },
+  { kind: 'POST /watches/locks/losses', input: losses, change: proclaim },
+
+  { kind: 'POST /watches/jobs/changes', change: changeJobs },
+  { kind: 'POST /watches/jobs/output', input: { run: 1 }, change: changeJobs },
+  { kind: 'POST /watches/jobs/attempts', input: { handlers: ['work'] }, change: changeJobs },
+]
+
+const ofStore: readonly Case[] = [
+  { kind: 'POST /watches/store/changes', input: {}, change: putSmallKeys, rounds: 4 },
+  { kind: 'POST /watches/store/changes', remark: 'large values', input: {}, change: putLargeValue },
+  { kind: 'POST /queries/store/list', input: { limit: 1_000 }, change: putMediumValues },
+  { kind: 'GET /keys/{*}', change: putLargeValue },
+
+  { kind: 'Watch/Watch', input: fragments, change: putSmallKeys, rounds: 4 },
+  {
+    kind: 'Watch/Watch',
+    remark: 'no fragments',
+    input: { create_request: prefix },
+    change: putSmallKeys,
+    rounds: 4,
+  },
+  { kind: 'Watch/Watch', remark: 'large values', input: fragments, change: putLargeValue },
+  { kind: 'KV/Range', input: prefix, change: putMediumValues, count: 200 },
+  {
+    kind: 'KV/Txn',
+    input: { success: readOften },
+    change: putLargeValue,
+    count: 16,
+    rounds: 0,
+    isTooLarge: true,
+  },
+  {
+    kind: 'KV/Txn',
+    remark: 'a put',
+    input: { success: [{ request_put: { key: btoa('other') } }, ...readOften.slice(0, 5)] },
+    change: putLargeValue,
+    count: 200,
+  },
+  { kind: 'Lease/LeaseKeepAlive', input: { ID: 1 }, change: rewriteNotes },
+  { kind: 'Maintenance/Snapshot', input: {}, change: putMediumValues, count: 4, tokens: operators },
+  { kind: 'Lock/Lock', ...contest },
+  { kind: 'Election/Campaign', ...contest },
+  { kind: 'Election/Observe', ...contest },
+]
+
+/** Each group has its own test file, so that none reaches the timeout. */
+const groups = { user: ofUser, services: ofServices, store: ofStore }
+
+/** These do not wait. Their responses are short, or are made as those of `KV/Txn` or `GET /keys` are. */
+const others =
+  /^(Lease\/Lease(Grant|Revoke|TimeToLive|Leases)|KV\/(Put|DeleteRange|Compact)|Cluster\/|Auth\/|Lock\/Unlock|Election\/(Proclaim|Leader|Resign)|Maintenance\/(Alarm|Status|Defragment|Hash)|\w+ \/(keys|websocket|healthz|readyz|tls\/ca|openapi.json|(\w+\/)?metrics))/
+
+/** Outcomes of calls that were admitted, and of those that have met a limit. A blocking command ends with 409. */
+const admitted = ['200', '409', 'grpc 0']
+const limited = ['429', '503', 'grpc 8']
+
+async function prepareLocks(node: StalledNode): Promise<void> {
+  await node.post('/commands/locks/openSession', { id: 'holder', ttlMs: 300_000 })
+  await node.post('/commands/locks/acquire', { ...holder, wants: waiter.wants })
+  await node.post('/commands/locks/openSession', { id: 'waiter', ttlMs: 300_000 }, 'ann')
+  await node.post('/commands/locks/acquire', waiter, 'ann')
+}
+
+/** Half of etcd's calls use the gateway. Most long polls use WebSockets, because each needs a socket otherwise. */
+async function stall(node: StalledNode, kind: string, input: unknown, token: string, count: number) {
+  const body = JSON.stringify(input) ?? ''
+  const half = Math.floor(count / 2)
+  const [method = '', template] = kind.split(' ')
+  if (template === undefined) {
+    const target = makeTarget(kind, input as object)
+    await node.stallGrpc(target, token, count - half)
+    return node.stallHttp({ method: 'POST', path: target.gatewayPath, body, token }, half)
+  }
+  const holdMs = (await kinds).get(kind)?.isPoll ? holdMsMax : undefined
+  const call = { method, path: template.replace('{*}', 'app/large'), body, token, holdMs }
+  if (!isOperation({ method, template })) return node.stallHttp(call, count)
+  const overHttp = holdMs === undefined && operators.includes(token) ? half : Math.ceil(count / 20)
+  await node.stallHttp(call, overHttp)
+  await node.stallWebSocket(call, count - overHttp)
+}
+
+/** Returns all streams and waits, and all routes and methods that are not operations. */
+async function listKinds(): Promise<Map<string, { readonly isPoll: boolean }>> {
+  await using node = await StalledNode.open(256)
+  const found = new Map(listEtcdTargets().map(({ title }) => [title, { isPoll: false }]))
+  for (const { method, template, schema } of await readRoutes(node.url)) {
+    const isPoll = schema.properties?.['query']?.properties?.['holdMs'] !== undefined
+    const isStream = /^\/(watches|events)\b/.test(template)
+    const isHandWritten = !isOperation({ method: 'POST', template })
+    if (isHandWritten || (method === 'POST' && (isPoll || isStream)))
+      found.set(`${method} ${template}`, { isPoll })
+  }
+  return found
+}
+
+const kinds = listKinds()
+
+async function checkCoverage(): Promise<void> {
+  const covered = Object.values(groups).flatMap((cases) => cases.map(({ kind }) => kind))
+  const missing = [...(await kinds).keys()].filter((kind) => !others.test(kind) && !covered.includes(kind))
+  equal(missing, [])
+}
+
+async function readBacklog(node: StalledNode): Promise<number> {
+  const { body } = await node.send('GET', '/metrics')
+  return Number(/^quorate_backlog_bytes (\d+)$/m.exec(body)?.[1])
+}
+
+async function probe(node: StalledNode): Promise<void> {
+  for (const path of ['/healthz', '/readyz']) is((await node.send('GET', path)).status, 200, path)
+}
+
+async function play(node: StalledNode, each: Case): Promise<void> {
+  const { kind, change, tokens = ['ann'], rounds = 24, finish = change, heapMib = 256 } = each
+  const { count = (await kinds).get(kind)?.isPoll ? 10_000 : 1_000 } = each
+  const playRound = async (round: number, clients: readonly string[], calls: number): Promise<void> => {
+    const more = await change(node, round)
+    for (const token of clients)
+      await stall(node, kind, each.input && { ...each.input, ...more }, token, calls)
+    await probe(node)
+    await node.untilIdle()
+  }
+  await prepareLocks(node)
+  // A flood would make the node disconnect the first calls, and so free their states.
+  for (let round = 0; round < rounds; round++)
+    await playRound(round, [tokens[round % tokens.length] as string], 2)
+  const afterRoundsMib = await node.ask('memory')
+  await playRound(rounds, tokens, count)
+  ok(each.isTooLarge || (await readBacklog(node)) > 0, 'No call of this case is stalled')
+  await finish(node, rounds + 1)
+  await probe(node)
+  await node.untilIdle()
+
+  const expected = [...admitted, ...limited, ...(each.isTooLarge ? ['400', 'grpc 3'] : [])]
+  const unexpected = [...node.outcomes].filter((outcome) => !expected.includes(outcome))
+  equal(unexpected, [], 'The calls of this case are not valid')
+  // Buffers are outside of the heap, so they would not abort the node.
+  const withCallsMib = Math.max(afterRoundsMib, await node.ask('memory'))
+  node.disconnect()
+  await waitUntil(async () => (await readBacklog(node)) === 0)
+  await node.untilIdle()
+  const keptMib = withCallsMib - (await node.ask('memory'))
+  console.log(
+    'RESULT',
+    kind,
+    each.remark,
+    node.outcomes,
+    Math.round(withCallsMib),
+    Math.round(keptMib),
+    process.uptime(),
+  )
+  ok(keptMib < heapMib / 4, `The calls have kept ${Math.round(keptMib)} MiB`)
+}
+
+export function sweepStalls(group: keyof typeof groups): void {
+  test('each kind of stream and wait has a case', checkCoverage)
+  for (const each of groups[group]) {
+    const name = each.remark === undefined ? each.kind : `${each.kind} with ${each.remark}`
+    if (!new RegExp(process.argv[2] ?? '').test(name)) continue
+    test(`${name}: the node survives, responds, and keeps little for the stalled calls`, async () => {
+      await using node = await StalledNode.open(each.heapMib ?? 256)
+      await play(node, each)
+    })
+  }
+  test.run()
 }

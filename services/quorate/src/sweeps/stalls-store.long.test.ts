@@ -1,0 +1,3 @@
+import { sweepStalls } from './stalls.test-support.ts'
+
+sweepStalls('store')
