@@ -78,6 +78,8 @@ export class StalledNode implements AsyncDisposable {
     const head = `${method} ${path}${holdMs ? `?holdMs=${holdMs}` : ''} HTTP/1.1\r\nhost: localhost\r\n`
     const headers = `authorization: Bearer ${token}\r\ncontent-type: application/json\r\ncontent-length: ${body.length}`
     for (let left = count; left > 0; left--) {
+      // The kernel queues only 511 connections that the node has not accepted yet.
+      if (left % 250 === 0) await this.send('GET', '/readyz')
       const socket = connect(this.#path)
       await once(socket, 'connect')
       this.#disconnects.push(() => socket.destroy())

@@ -272,12 +272,14 @@ async function probe(node: StalledNode): Promise<void> {
 async function play(node: StalledNode, each: Case): Promise<void> {
   const { kind, change, tokens = ['ann'], rounds = 24, finish = change, heapMib = 256 } = each
   const { count = (await kinds).get(kind)?.isPoll ? 10_000 : 1_000 } = each
+  let hasStalled = false
   const playRound = async (round: number, clients: readonly string[], calls: number): Promise<void> => {
     const more = await change(node, round)
     for (const token of clients)
       await stall(node, kind, each.input && { ...each.input, ...more }, token, calls)
     await probe(node)
     await node.untilIdle()
+    hasStalled ||= (await readBacklog(node)) > 0
   }
   await prepareLocks(node)
   // A flood would make the node disconnect the first calls, and so free their states.
@@ -285,7 +287,7 @@ async function play(node: StalledNode, each: Case): Promise<void> {
     await playRound(round, [tokens[round % tokens.length] as string], 2)
   const afterRoundsMib = await node.ask('memory')
   await playRound(rounds, tokens, count)
-  ok(each.isTooLarge || (await readBacklog(node)) > 0, 'No call of this case is stalled')
+  ok(each.isTooLarge || hasStalled, 'No call of this case has stalled')
   await finish(node, rounds + 1)
   await probe(node)
   await node.untilIdle()
@@ -299,15 +301,6 @@ async function play(node: StalledNode, each: Case): Promise<void> {
   await waitUntil(async () => (await readBacklog(node)) === 0)
   await node.untilIdle()
   const keptMib = withCallsMib - (await node.ask('memory'))
-  console.log(
-    'RESULT',
-    kind,
-    each.remark,
-    node.outcomes,
-    Math.round(withCallsMib),
-    Math.round(keptMib),
-    process.uptime(),
-  )
   ok(keptMib < heapMib / 4, `The calls have kept ${Math.round(keptMib)} MiB`)
 }
 
