@@ -31,6 +31,10 @@ class RemoteMember implements ContractMember {
     return this.remote.call('send', messages)
   }
 
+  listAcceptedMistakes(group: string): Promise<readonly string[]> {
+    return this.remote.call('listAcceptedMistakes', group)
+  }
+
   async events(from: number): Promise<readonly TransportEvent[]> {
     return this.remote.events.slice(this.#begin + from)
   }

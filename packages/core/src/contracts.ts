@@ -10,6 +10,7 @@ export {
   type TransportContractSubject,
   transportContract,
 } from './contracts/transport.ts'
+export { listAcceptedMistakes } from './contracts/transport-arguments.ts'
 export { type LogCheckOptions, logViolations } from './contracts/transport-checks.ts'
 export { type MemberLog, messageKey } from './contracts/transport-log.ts'
 export { voteLockContract } from './contracts/vote-lock.ts'

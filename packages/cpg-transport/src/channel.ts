@@ -1,11 +1,13 @@
 import type { Member } from '@quorate/core'
-import type {
-  Channel,
-  Consumer,
-  DirectEvent,
-  DirectListener,
-  TransportEvent,
-  TransportListener,
+import {
+  type Channel,
+  type Consumer,
+  checkMember,
+  checkMessage,
+  type DirectEvent,
+  type DirectListener,
+  type TransportEvent,
+  type TransportListener,
 } from '@quorate/core/ports'
 import { CorosyncError, callHandler, Reconnector } from '@quorate/corosync-ffi'
 import { Membership, type MembershipOptions } from './membership.ts'
@@ -69,7 +71,7 @@ export class CpgChannel implements Channel {
 
   send(bytes: Uint8Array): boolean {
     if (this.#memberships.closed) throw new CorosyncError('CLOSED', 'send', 'The channel was closed.')
-    this.#checkLength(bytes)
+    checkMessage(bytes, this.messageBytesMax)
     const accepted = this.#memberships.current?.send(bytes) ?? false
     if (!accepted) this.#rejected = true
     return accepted
@@ -85,15 +87,9 @@ export class CpgChannel implements Channel {
   }
 
   #sendTo(member: Member, bytes: Uint8Array): void {
-    this.#checkLength(bytes)
+    checkMember(member)
+    checkMessage(bytes, this.messageBytesMax)
     this.#memberships.current?.sendTo(member, bytes)
-  }
-
-  #checkLength({ length }: Uint8Array): void {
-    if (length <= this.messageBytesMax) return
-    throw new RangeError(
-      `The message has ${length} bytes; at most ${this.messageBytesMax} are allowed. Split it.`,
-    )
   }
 
   #joined(self: Member): void {

@@ -1,6 +1,6 @@
 import { Cmap, CmapConnection } from '@quorate/cmap-config'
 import type { Transport } from '@quorate/core'
-import { checkGroupName, type FailureDetection, makeSystemVoteLock } from '@quorate/core/ports'
+import { checkJoin, checkListener, type FailureDetection, makeSystemVoteLock } from '@quorate/core/ports'
 import { unixListener } from '@quorate/corosync-ffi'
 import { CpgChannel } from './channel.ts'
 import { Cpg } from './cpg.ts'
@@ -62,8 +62,9 @@ export function cpgTransport({
     throw new RangeError(`directPort must be between 0 and 65535 (got ${directPort})`)
   return {
     join: async (group, listener, direct) => {
+      checkJoin(group, listener, direct)
       const options = { ...bounds, waitOn, directPort: direct && directPort }
-      return warnIfSilent(CpgChannel.join(checkGroupName(group), options, listener, direct))
+      return warnIfSilent(CpgChannel.join(group, options, listener, direct))
     },
     trackFailureDetection: (changed) => warnIfSilent(trackFailureDetection(changed)),
     nodeid: () => warnIfSilent(nodeid()),
@@ -88,6 +89,7 @@ const timeoutKeys = ['runtime.config.totem.token', 'runtime.config.totem.consens
 
 /** Follows the timeouts through reloads of corosync.conf, and through restarts of the daemon. */
 async function trackFailureDetection(changed: () => void): Promise<FailureDetection> {
+  checkListener('The listener of trackFailureDetection', changed)
   const cmap = await Cmap.open()
   const timeoutsMs = new Map<string, number>()
   const take = (key: string, value: unknown): void => {

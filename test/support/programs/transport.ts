@@ -1,6 +1,7 @@
 // A program with one channel of the CPG transport.
 
 import type { Member } from '@quorate/core'
+import { listAcceptedMistakes } from '@quorate/core/contracts'
 import type { Channel } from '@quorate/core/ports'
 import { type CpgTransportOptions, cpgTransport } from '@quorate/cpg-transport'
 import { report, serve } from '../remote.ts'
@@ -23,5 +24,6 @@ serve({
     return refused === -1 ? messages.length : refused
   },
   sendTo: (member: Member, bytes: Uint8Array) => joined().sendTo?.(member, bytes),
+  listAcceptedMistakes: (group: string) => listAcceptedMistakes(cpgTransport(), group),
   close: () => joined().close(),
 })

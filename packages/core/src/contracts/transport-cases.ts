@@ -142,6 +142,11 @@ export const membershipScenes: Scenes = {
       )
   },
 
+  async 'an argument of a wrong type is rejected with a BadOption'(stage) {
+    const { member } = await stage.join(1)
+    assert.deepEqual(await member.listAcceptedMistakes(`mistakes-${process.pid}`), [])
+  },
+
   async 'after close, a member gets no event and cannot send, and the others see the reason `left`'(stage) {
     const [a, b, c] = await stage.joinThree()
     const sending = a.sendAll(numbered('traffic', 500))

@@ -1,6 +1,7 @@
 // The test suite for implementations of the transport port. docs/transport.md shows how to run it.
 
 import type { Member, Transport, TransportEvent } from '../ports/transport.ts'
+import { listAcceptedMistakes } from './transport-arguments.ts'
 import {
   killScenes,
   membershipScenes,
@@ -40,6 +41,8 @@ export interface ContractMember {
    * @throws what `Channel.send` throws, with the same `name`
    */
   send(messages: readonly Uint8Array[]): Promise<number>
+  /** Returns the result of `listAcceptedMistakes` for this member's transport, in its process. */
+  listAcceptedMistakes(group: string): Promise<readonly string[]>
   /** Returns all events since the join, except the first `from` ones. It also works after `close`. */
   events(from: number): Promise<readonly TransportEvent[]>
   close(): Promise<void>
@@ -91,6 +94,7 @@ export async function joinAsContractMember(transport: Transport, group: string):
       const rejected = messages.findIndex((bytes) => !channel.send(bytes))
       return rejected === -1 ? messages.length : rejected
     },
+    listAcceptedMistakes: (other) => listAcceptedMistakes(transport, other),
     events: async (from) => events.slice(from),
     close: () => channel.close(),
   }

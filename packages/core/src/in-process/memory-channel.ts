@@ -13,6 +13,7 @@ import type {
   TransportEvent,
   TransportListener,
 } from '../ports/transport.ts'
+import { checkMember, checkMessage } from '../ports/transport-arguments.ts'
 import { type GroupChange, ViewMerger } from '../ports/view-merger.ts'
 import type { Client, Daemon } from './daemon.ts'
 import type { Packet, Ring } from './ring.ts'
@@ -96,6 +97,8 @@ export class MemoryChannel implements Channel, Client {
     this.#direct = direct
     if (direct !== undefined)
       this.sendTo = (member, bytes) => {
+        checkMember(member)
+        checkMessage(bytes, this.messageBytesMax)
         if (this.#isConnected(member))
           network.sendTo(member, { type: 'direct', from: self, bytes: new Uint8Array(bytes) })
       }
@@ -114,11 +117,7 @@ export class MemoryChannel implements Channel, Client {
 
   send(bytes: Uint8Array): boolean {
     if (this.#state === 'closed') throw new Error('The channel is closed; join the group again to send.')
-    if (bytes.byteLength > this.messageBytesMax) {
-      throw new RangeError(
-        `A message can have at most ${this.messageBytesMax} bytes (got ${bytes.byteLength}). Split it.`,
-      )
-    }
+    checkMessage(bytes, this.messageBytesMax)
     if (this.#state !== 'up' || this.#queued >= this.#options.queueMessagesMax) {
       this.#rejected = true
       return false

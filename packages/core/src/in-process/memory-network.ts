@@ -4,7 +4,6 @@
 import { inspect } from 'node:util'
 import { checkChoice, failOnProblem, nodeListProblem, unknownName } from '../check-options.ts'
 import { badOption } from '../errors.ts'
-import { checkGroupName } from '../model/group.ts'
 import { sameMember } from '../model/identity.ts'
 import type {
   Channel,
@@ -14,6 +13,7 @@ import type {
   Transport,
   TransportListener,
 } from '../ports/transport.ts'
+import { checkJoin, checkListener } from '../ports/transport-arguments.ts'
 import { Daemon, type ModelDriver } from './daemon.ts'
 import { type ChannelNetwork, type ChannelOptions, MemoryChannel, type Node } from './memory-channel.ts'
 import { MemoryVoteLock } from './memory-vote-lock.ts'
@@ -110,6 +110,7 @@ export class MemoryNetwork {
       join: (group, listener, direct) => this.#join(node, group, listener, direct),
       configuredNodes: async () => [...this.#nodes.keys()].sort(ascending),
       trackFailureDetection: async (changed) => {
+        checkListener('The listener of trackFailureDetection', changed)
         const { detection } = node
         detection.listeners.add(changed)
         return {
@@ -247,7 +248,7 @@ export class MemoryNetwork {
     listener: TransportListener,
     direct?: DirectListener,
   ): Promise<Channel> {
-    checkGroupName(group)
+    checkJoin(group, listener, direct)
     const { daemon, channels } = node
     if (!daemon.alive)
       throw new Error(`The daemon of node ${daemon.nodeid} is down; restart the node to join.`)

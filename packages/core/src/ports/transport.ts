@@ -127,6 +127,7 @@ export interface Channel {
    * or the membership is down. A `drain` follows when there is room. If nothing is queued and the membership is up, a
    * message of any allowed size is accepted.
    *
+   * @throws {QuorateError} `BadOption`: `bytes` is not a Uint8Array
    * @throws {RangeError} the message is longer than `messageBytesMax`
    * @throws {Error} the channel was closed
    */
@@ -137,6 +138,9 @@ export interface Channel {
    *
    * Delivery is best effort: messages may be lost, delayed, duplicated or reordered, but never damaged. The transport
    * drops the message if it has no connection to `member`. Its queue for each member is bounded.
+   *
+   * @throws {QuorateError} `BadOption`: an argument has a wrong type
+   * @throws {RangeError} the message is too long
    */
   sendTo?(member: Member, bytes: Uint8Array): void
   /**
@@ -199,9 +203,9 @@ export interface Transport {
    * Joins a group. Events start with the first view, after the promise is fulfilled. A process can join a group only
    * once at a time.
    *
-   * @param group 1 to 127 bytes of UTF-8 without NUL. Check it with `checkGroupName`
+   * @param group 1 to 127 bytes of UTF-8 without NUL.
    * @param direct requests the direct channel, if the transport has one: see {@link Channel.sendTo}
-   * @throws {QuorateError} `BadOption`: the name is not valid
+   * @throws {QuorateError} `BadOption`: an argument is not valid (see `checkJoin`)
    * @throws {Error} the daemon cannot be reached, or died during the join
    */
   join(group: string, listener: TransportListener, direct?: DirectListener): Promise<Channel>
