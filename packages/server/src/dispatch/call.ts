@@ -158,6 +158,8 @@ export class CommandCall extends ReadCall implements Call {
   readonly #sender: Sender
   #hasSubmitted = false
   #hasFailed = false
+  /** The command, until it has an outcome. */
+  #pending: Promise<unknown> | null = null
 
   /** @param checked `null` in a hand-written route */
   constructor(
@@ -198,8 +200,21 @@ export class CommandCall extends ReadCall implements Call {
       )
     this.#hasSubmitted = true
     const retry = this.#checked?.operation.retry
-    if (retry === undefined) return this.#submit(name, input)
-    return this.#submitWhenAllowed(retry, (retryOn) => this.#submit(name, input, retryOn))
+    const outcome =
+      retry === undefined
+        ? this.#submit(name, input)
+        : this.#submitWhenAllowed(retry, (retryOn) => this.#submit(name, input, retryOn))
+    this.#pending = outcome.finally(() => {
+      this.#pending = null
+    })
+    return this.#pending
+  }
+
+  /** Returns the result of the operation's code. If that has not awaited its command, the call shares its outcome. */
+  async finish(returned: unknown): Promise<unknown> {
+    const result = await returned
+    if (this.#pending !== null) await this.#pending
+    return result
   }
 
   async #submit(name: string, input: unknown, retryOn?: string): Promise<unknown> {

@@ -187,7 +187,8 @@ export class Dispatcher {
       const call = command ?? new ReadCall(instance, request, name, scheduler)
       const run = (hold: AbortSignal | null): unknown => {
         call.hold = hold
-        return operation.run(input.parsed, call as CommandCall)
+        const returned = operation.run(input.parsed, call as CommandCall)
+        return command === null ? returned : command.finish(returned)
       }
       const value = await (operation.waits
         ? polls.hold(request.peer, isCommand, limitHold(checked), run)

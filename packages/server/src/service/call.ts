@@ -79,7 +79,8 @@ export interface Call<M extends Machine = Machine, Context = unknown, Scopes ext
    * operation from that of the command, and not from a read: the state may have changed since the first run.
    *
    * A call can submit only one command, and a second throws. Commands that bypass this, such as those of `node.submit`,
-   * can be applied twice. Once the operation has failed, `submit` throws, too.
+   * can be applied twice. Once the operation has failed, `submit` throws, too. The response waits for the
+   * command, even if the code does not.
    */
   readonly submit: ParsedCommands<M>
 }
