@@ -10,7 +10,7 @@ export {
 } from './errors.ts'
 export { MemoryNetwork, type MemoryNetworkOptions } from './in-process/memory-network.ts'
 export { MemoryDisk } from './in-process/memory-storage.ts'
-export type { Caller } from './machine/caller.ts'
+export { type Caller, type Claims, isUser } from './machine/caller.ts'
 export {
   type Combination,
   type CombinedMachine,

@@ -57,7 +57,13 @@ export type BoardState = StateOf<typeof machine>
 const filter = z.object({ from: z.string(), below: z.string(), rank: z.int() })
 type Filter = z.infer<typeof filter>
 
-const orgOf = ({ claims }: Caller): string => `${claims?.['org']}`
+declare module '@quorate/core' {
+  interface Claims {
+    readonly org: string
+  }
+}
+
+const orgOf = ({ claims }: Caller): string => claims?.org ?? 'none'
 
 const selectors = {
   table: ({ cards }) => cards,
@@ -98,7 +104,7 @@ export const createToken = (org: string, expiresAtMs = Date.now() + 3_600_000): 
   `board.${org}.${expiresAtMs}`
 
 function authenticate(token: string): User | null {
-  const [issuer, org, expiry] = token.split('.')
+  const [issuer, org = '', expiry] = token.split('.')
   const expiresAtMs = Number(expiry)
   return issuer === 'board' && Date.now() < expiresAtMs ? { name: 'ann', claims: { org }, expiresAtMs } : null
 }

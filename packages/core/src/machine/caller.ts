@@ -4,13 +4,32 @@ import type { Command, InputVariant } from './commands.ts'
 
 /** A client that the submitting process has authenticated. No input of the client can change it. */
 export interface Caller {
-  /** Identifies the client. In a service, the names of its own users start with `user:`. */
+  /** Identifies the client. In a service, the names of its own users start with `user:`: see `isUser`. */
   readonly name: string
   /** The client's role, such as `client` or `operator`. */
   readonly role: string
-  /** Further facts about the client, such as its tenant. They are stored in the log with each command. */
-  readonly claims?: Readonly<Record<string, unknown>>
+  /** What the service's `authenticate` has returned about a user. Identities of the group have none. */
+  readonly claims?: Claims
 }
+
+/**
+ * Facts about a user, such as its tenant. They must be JSON, and are stored in the log with each command. Declare them
+ * once, for `authenticate`, reducers, queries and watches:
+ *
+ * ```ts
+ * declare module '@quorate/core' {
+ *   interface Claims {
+ *     readonly org: string
+ *   }
+ * }
+ * ```
+ */
+// biome-ignore lint/suspicious/noEmptyInterface: applications augment it.
+export interface Claims {}
+
+/** Returns whether a caller is one of a service's own users, and not an identity of the group such as a worker. */
+export const isUser = (caller: Caller | null): caller is Caller & { readonly name: `user:${string}` } =>
+  caller !== null && isUserName(caller.name)
 
 /** Returns whether a client is a user of a service. There can be any number of users, so they have common limits. */
 export const isUserName = (name: string): boolean => name.startsWith('user:')

@@ -5,7 +5,7 @@ import type { Process } from '../model/identity.ts'
 import type { TimeOfDay } from '../model/time-of-day.ts'
 import { isDate } from '../realms.ts'
 import type { MachineFunctions } from './application-state.ts'
-import { type Caller, isUserName, userShare } from './caller.ts'
+import { type Caller, isUser, userShare } from './caller.ts'
 import { encodeCommand } from './commands.ts'
 import { type MissedRuns, newCron } from './cron/cron.ts'
 import { encode } from './data/encode.ts'
@@ -140,7 +140,8 @@ export interface Context<
   /** Sends a frozen copy of an event to the readers of `replica.events()`, unless the reducer's changes are undone. */
   emit(event: Event): void
   /**
-   * Returns a `Rejection` with one of the codes in the machine's `rejections`. Throw it to reject the command.
+   * Rejects the command: throws a `Rejection` with one of the codes in the machine's `rejections`. Write `throw` before
+   * the call nevertheless, so that the compiler knows that the function stops there.
    *
    * ```ts
    * if (state.balance < amount) throw ctx.rejection('insufficient-funds', 'The balance is too low', { amount })
@@ -149,7 +150,7 @@ export interface Context<
    * @param message text for people. Default: the code
    * @param data details for the caller
    */
-  rejection(code: Code, message?: string, data?: unknown): Rejection
+  rejection(code: Code, message?: string, data?: unknown): never
 }
 
 /** When a timer fires: after a duration, when a lease expires, at a time of day, or again and again. */
@@ -432,7 +433,7 @@ export class EntryContext implements Context {
 
   /** Returns the part of a limit that the caller may fill. */
   #share(limit: number): number {
-    return this.#caller !== null && isUserName(this.#caller.name) ? userShare * limit : limit
+    return isUser(this.#caller) ? userShare * limit : limit
   }
 
   // These are properties and not methods, so that reducers can destructure the context.
@@ -533,8 +534,9 @@ export class EntryContext implements Context {
     else this.events.push(Object.freeze<PartEvent>({ part: this.#part, event: copy }))
   }
 
-  readonly rejection = (code: string, message?: string, data?: unknown): Rejection =>
-    new Rejection(code, message, data)
+  readonly rejection = (code: string, message?: string, data?: unknown): never => {
+    throw new Rejection(code, message, data)
+  }
 
   /** Returns a name or key of the running part with the part's prefix. */
   #full(name: string): string {

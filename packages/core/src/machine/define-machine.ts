@@ -17,7 +17,7 @@ import { isReserved } from './effects/effects.ts'
 import { type GivenInput, inputParser, type ParsedInput, type Schema } from './input-schemas.ts'
 import { checkRejections, forbidUndeclaredCodes, type ReservedRejectionCode } from './rejections.ts'
 import type { MembershipChange } from './sessions.ts'
-import type { MigratedState, Reusable, SuccessorRules } from './successor.ts'
+import type { CheckedVersion, MigratedState, MigrateRule, Reusable } from './successor.ts'
 import type { ReadonlyTable, Table } from './tables/table.ts'
 import { checkVersions } from './versions.ts'
 
@@ -73,12 +73,13 @@ export function defineMachine<
     Previous,
     Membership
   > &
-    NoInfer<SuccessorRules<Previous, State, Timers, Effects, Event>>,
+    NoInfer<MigrateRule<Previous, State, Event>>,
 ): DefinedMachine<State, All, Timers, Inputs, Effects, Event, Code, NoInfer<Previous>, Membership> {
   if (typeof definition !== 'object' || definition === null)
     badOption('defineMachine needs a definition with at least name, version, initial and reducers')
   failOnProblem('defineMachine: ', unknownName(Object.keys(definition), definitionNames, 'option '))
-  const { version, previous, migrate, ...reusable } = definition
+  const { version: given, previous, migrate, ...reusable } = definition
+  const version = given as number
   const { name, limits = {}, inputs = {}, timers = {}, effects = {} } = reusable
   checkVersions(name, version, previous)
   checkEvents(definition.events)
@@ -192,8 +193,11 @@ export interface MachineDefinition<
 > {
   /** Identifies the machine for replicas and stored data. It must never change. */
   readonly name: string
-  /** A positive integer. Raise it by one if a change makes the same commands lead to another state or other results. */
-  readonly version: number
+  /**
+   * A positive integer. Raise it by one if a change makes the same commands lead to another state or other results.
+   * If this version does not fit `previous`, or the functions that it inherits, the compiler says so here.
+   */
+  readonly version: NoInfer<CheckedVersion<Previous, State, All, Timers, Effects, Event, Code, Membership>>
   /**
    * The machine with the version before this one, unchanged. The group runs it until all voters have this version.
    * Timers and effects that are pending then continue with this version's functions of the same names.
@@ -401,11 +405,18 @@ export type ReducerCommands<All, Inputs = unknown> = {
     : never
 }
 
-/** The type of a state in reducers: immer's `Draft`, except that tables at the top level keep their type. */
+/**
+ * The type of a state in reducers, and so in their helpers: immer's `Draft`, except that tables keep their type.
+ *
+ * ```ts
+ * const initial = () => ({ seats: new Table<Seat>() })
+ * const free = (state: DraftState<ReturnType<typeof initial>>, seat: string) => state.seats.delete(seat)
+ * ```
+ */
 export type DraftState<State> =
   TableNames<State> extends never ? Draft<State> : { -readonly [Name in keyof State]: DraftPart<State[Name]> }
 
-/** The type of a state for readers: immer's `Immutable`, with a `ReadonlyTable` for each table. */
+/** The type of a state for readers: immer's `Immutable`, with a `ReadonlyTable` for each table. Reducers can pass theirs. */
 export type ReadonlyState<State> =
   TableNames<State> extends never
     ? Immutable<State>

@@ -2,7 +2,7 @@
 
 import type { Immutable } from 'immer'
 import type { AnyEffects, AnyTimers, Context, InputOf } from './context.ts'
-import type { EffectsOf, EventOf, Machine, ReadonlyState, StateOf } from './define-machine.ts'
+import type { DraftState, EffectsOf, EventOf, Machine, ReadonlyState, StateOf } from './define-machine.ts'
 import type { EffectWork } from './effects/definitions.ts'
 import type { ReadonlyTable, Table } from './tables/table.ts'
 
@@ -32,37 +32,72 @@ type WithAnyContext<Args extends readonly unknown[]> = {
       : Args[Place]
 }
 
+/** The type of `version`. If a rule is broken, it is the message, so that the first line of the error quotes it. */
+export type CheckedVersion<Previous, State, All, Timers, Effects, Event, Code, Membership> = NumberOr<
+  | BrokenFunctions<'reducers', All[keyof All], State, Event, Code>
+  | BrokenFunctions<'timers', Timers[keyof Timers], State, Event, string>
+  | BrokenFunctions<'effects', DoneOf<Effects[keyof Effects]>, State, Event, string>
+  | BrokenFunctions<'onMembership', Membership, State, Event, string>
+  | ([Previous] extends [Machine]
+      ? BrokenTimers<TimersOf<Previous>, Timers> | BrokenEffects<EffectsOf<Previous>, EffectWork<Effects>>
+      : never)
+>
+
+type NumberOr<Message> = [Message] extends [never] ? number : Message
+
+type DoneOf<Effect> = Effect extends { readonly done: infer Done } ? Done : never
+
 /**
- * Additional properties that a definition needs. A broken rule becomes a property that cannot be given, so that the
- * compiler's error quotes the rule.
+ * The compiler lets a function for `{ text }[]` take `{ text, tags }[]`, although it would store rows without `tags`.
+ * Likewise, it would let it emit old events. So the types for which a function was written are compared here.
  */
-export type SuccessorRules<Previous, State, Timers, Effects, Event> = [Previous] extends [Machine]
-  ? MigrateRule<Previous, State, Event> & {
-      readonly [Rule in
-        | BrokenTimers<TimersOf<Previous>, Timers>
-        | BrokenEffects<EffectsOf<Previous>, EffectWork<Effects>>]: never
-    }
-  : unknown
+type BrokenFunctions<Option extends string, Each, State, Event, Code> = Each extends (
+  ...args: infer Args
+) => unknown
+  ? `${Option}: a function ${
+      | `was written for another type of state.${ChangedFields<Args[0], State> & string}`
+      | BrokenContext<Exclude<Args[2 | 3], undefined>, Event, Code>}`
+  : never
+
+type ChangedFields<Old, State> = unknown extends State | Old
+  ? never
+  : {
+      [Name in keyof Old]-?: Name extends keyof DraftState<State>
+        ? true extends Fits<Old[Name], DraftState<State>[Name], IsReadonly<Old, Name>>
+          ? never
+          : Name
+        : Name
+    }[keyof Old]
+
+/** `Table` checks its rows itself, and may get more indexes. A `readonly` field is a view, which may omit columns. */
+type Fits<Old, New, IsView> = [New] extends [Old]
+  ? IsView | ([Old] extends [New | Immutable<New> | ReadonlyTable<unknown>] ? true : false)
+  : false
+
+type IsReadonly<Some, Name extends keyof Some> =
+  (<T>() => T extends Pick<Some, Name> ? 1 : 2) extends <T>() => T extends Readonly<Pick<Some, Name>> ? 1 : 2
+    ? true
+    : false
+
+type BrokenContext<Given, Event, Code> =
+  Given extends Context<AnyTimers, AnyEffects, infer OldEvent, infer OldCode>
+    ?
+        | (unknown extends OldEvent
+            ? never
+            : [OldEvent] extends [Immutable<Event>]
+              ? never
+              : 'was written for another type of events')
+        | (string extends OldCode
+            ? never
+            : `may reject with '${Exclude<OldCode, Code>}', which rejections lacks`)
+    : never
 
 /** Without `migrate`, readers of the new version see the states and events of the old one. */
-type MigrateRule<Previous, State, Event> = [
-  StateOf<Previous>,
-  EventOf<Previous>,
-  NewIndexes<StateOf<Previous>, State>,
-] extends [ReadonlyState<State>, Immutable<Event>, never]
-  ? unknown
-  : { readonly migrate: unknown }
-
-type NewIndexes<Old, State> = {
-  [Name in keyof State & keyof Old]: Exclude<IndexNames<State[Name]>, IndexNames<Old[Name]>>
-}[keyof State & keyof Old]
-
-type IndexNames<Part> =
-  Part extends Table<infer _Value, infer Keys>
-    ? keyof Keys
-    : Part extends ReadonlyTable<infer _Value, infer Keys>
-      ? keyof Keys
-      : never
+export type MigrateRule<Previous, State, Event> = [Previous] extends [Machine]
+  ? [StateOf<Previous>, EventOf<Previous>] extends [ReadonlyState<State>, Immutable<Event>]
+    ? unknown
+    : { readonly migrate: unknown }
+  : unknown
 
 type TimersOf<M> = M extends { readonly definition: { readonly timers: infer Timers } } ? Timers : unknown
 

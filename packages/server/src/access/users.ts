@@ -2,7 +2,7 @@
 
 import { inspect } from 'node:util'
 import type { Identity } from '@quorate/client'
-import type { Caller } from '@quorate/core'
+import type { Caller, Claims } from '@quorate/core'
 import { z } from 'zod'
 import { ServiceBug } from '../errors.ts'
 
@@ -10,8 +10,8 @@ import { ServiceBug } from '../errors.ts'
 export interface User {
   /** Identifies the user, in 1 to 200 characters. As a caller, the user has the name `user:NAME`. */
   readonly name: string
-  /** Facts that reducers and queries get as `caller.claims`. They must be JSON, and are logged with each command. */
-  readonly claims?: Readonly<Record<string, unknown>> | undefined
+  /** Facts that reducers and queries get as `caller.claims`. `Claims` says how to declare their type. */
+  readonly claims?: Claims | undefined
   /** When the user's token expires, in milliseconds since 1970. Open watches are closed then. Default: never. */
   readonly expiresAtMs?: number | undefined
 }
@@ -70,7 +70,7 @@ async function askService(source: UserSource, token: string): Promise<UserIdenti
         role: 'client',
         prefixes: null,
         isProven: true,
-        user,
+        user: user as User,
         source,
       }
     )

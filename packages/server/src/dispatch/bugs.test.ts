@@ -30,7 +30,7 @@ const machine = defineMachine({
 
 const selections = {
   throws: secretBug,
-  promises: async () => secretBug(),
+  promises: (async () => secretBug()) as () => unknown,
   iterates: ({ rows }: { rows: Pick<Table<number>, 'range'> }) => rows.range({ limit: 1 }) as unknown,
   checks: query(slowSchema, () => 0),
 }

@@ -1,7 +1,7 @@
 // The caller of reducers, queries and watches, and the service's own users.
 
 import { connect } from '@quorate/client'
-import { defineMachine, Rejection } from '@quorate/core'
+import { defineMachine, isUser, Rejection } from '@quorate/core'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
 import { z } from 'zod'
@@ -10,6 +10,12 @@ import { patientLimits } from '../counter.test-support.ts'
 import { DevGroup } from '../node/dev-group.ts'
 import { defineService } from '../service/define-service.ts'
 import { query } from '../service/shorthand.ts'
+
+declare module '@quorate/core' {
+  interface Claims {
+    readonly org: string
+  }
+}
 
 const machine = defineMachine({
   name: 'callers',
@@ -29,7 +35,7 @@ const service = defineService({
     seenTokens.add(token)
     if (token === 'bug') throw new TypeError('secret')
     if (token === 'nameless') return { name: '' }
-    return token.startsWith('jwt-') ? { name: token.slice(4), claims: { tenant: 7 }, expiresAtMs } : null
+    return token.startsWith('jwt-') ? { name: token.slice(4), claims: { org: 'acme' }, expiresAtMs } : null
   },
   commands: { who: 'client', reset: 'operator' },
   queries: {
@@ -67,12 +73,13 @@ test('reducers, queries and watches get the caller, and a user shares nothing wi
   const counts = new Set<number>()
   for (const [token, expected] of [
     ['ann', { name: 'ann', role: 'client' }],
-    ['jwt-ann', { name: 'user:ann', role: 'client', claims: { tenant: 7 } }],
+    ['jwt-ann', { name: 'user:ann', role: 'client', claims: { org: 'acme' } }],
   ] as const) {
     await using client = as(group, token)
     const forged = [{ name: 'root', role: 'operator' }, 'who', null]
     const { caller, count } = await client.submit.who(forged, { idempotencyKey: 'same' })
     counts.add(count)
+    is(isUser(caller), token === 'jwt-ann')
     equal([caller, await client.query.me()], [expected, expected])
     for await (const name of client.watch.me()) {
       is(name, expected.name)

@@ -16,6 +16,12 @@ import { DevGroup, defineService, operationsOf, query } from '../index.ts'
 
 const flag = z.object({ owner: z.string(), text: z.string() })
 
+declare module '@quorate/core' {
+  interface Claims {
+    readonly org: string
+  }
+}
+
 const machine = defineMachine({
   name: 'flags',
   version: 1,
@@ -80,8 +86,8 @@ const service = defineService({
       result: flag.pick({ text: true }),
     }),
     chosen: ({ flags, chosen }) => flags.prefix(chosen),
-    orgRows: (state, _, { claims }) => state.flags.prefix(`${claims?.['org']}/`),
-    orgText: (state, _, { claims }) => state.flags.get(`${claims?.['org']}/1`)?.text,
+    orgRows: (state, _, { claims }) => state.flags.prefix(`${claims?.org}/`),
+    orgText: (state, _, { claims }) => state.flags.get(`${claims?.org}/1`)?.text,
     limited: ({ flags }) => flags.range({ limit: 1 }) as unknown,
   },
   events: 'reader',

@@ -77,7 +77,7 @@ export const notes = defineService({
   watches: {
     notes: (state) => state.notes,
     keys: query(z.string(), (state, prefix) => [...state.notes.prefix(prefix)].map(([key]) => key)),
-    eventual: async () => Promise.reject(new Error('secret')),
+    eventual: (): unknown => Promise.reject(new Error('secret')),
     fragile({ notes }) {
       if (notes.has('poison')) throw new Error('secret')
       return notes.size

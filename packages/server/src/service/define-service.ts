@@ -9,13 +9,14 @@ import type { Authenticate } from '../access/users.ts'
 import type { AnyOperation, Kind } from './operation.ts'
 import type { ServiceNode } from './service-node.ts'
 import type {
-  CheckCommands,
-  CheckReads,
+  Checked,
   CommandCalls,
   CommandEntries,
+  CommandMistakes,
   NeededContext,
   ReadCalls,
   ReadEntries,
+  ReadMistakes,
 } from './service-types.ts'
 import { expandEntry, expandEvents, rejectDefinition } from './shorthand.ts'
 /** Options that an adapter adds to each definition, such as `routes` of HTTP. */
@@ -63,17 +64,32 @@ export interface ServiceDefinition<
    * The short form submits the machine's command of this name, which must have a schema in `inputs`. It is the role that
    * the command needs, or `{ role, … }` with further options.
    */
-  readonly commands?: Commands & CommandEntries<NoInfer<M>, CommandNames>
+  readonly commands?: Checked<
+    'commands',
+    Commands,
+    CommandEntries<NoInfer<M>, CommandNames>,
+    CommandMistakes<M, Commands, Kinds>
+  >
   /**
    * The short form is a function of the state, which every role may call. To give it an input or options, use `query`.
    * Its third argument is the caller. To deny that, throw a `Rejection`.
    */
-  readonly queries?: Queries & ReadEntries<'queries', NoInfer<M>>
+  readonly queries?: Checked<
+    'queries',
+    Queries,
+    ReadEntries<'queries', NoInfer<M>>,
+    ReadMistakes<'queries', Queries, Kinds>
+  >
   /**
    * The short form is that of a query. If it returns a table, or its `prefix`, `range` or `where`, the client gets these rows
    * and then only their changes. A node calls it again if something has changed that it has read of the state.
    */
-  readonly watches?: Watches & ReadEntries<'watches', NoInfer<M>>
+  readonly watches?: Checked<
+    'watches',
+    Watches,
+    ReadEntries<'watches', NoInfer<M>>,
+    ReadMistakes<'watches', Watches, Kinds>
+  >
   /**
    * Runs once on each node, before it listens, to declare settings, metrics and problems. Operations get its result as
    * `call.context`. During an upgrade, it runs for each version: stop what it starts with `node.defer`.
@@ -118,14 +134,10 @@ export interface Service<M extends Machine = Machine> {
 
 type Values<All> = All[keyof All]
 
-/** The checks that need the inferred types. */
-type Wiring<M extends Machine, Commands, Queries, Watches, Kinds, Context> = {
-  readonly commands?: CheckCommands<M, Commands, Kinds>
-  readonly queries?: CheckReads<'queries', Queries, Kinds>
-  readonly watches?: CheckReads<'watches', Watches, Kinds>
-} & (undefined extends Context
+/** If the operations need a context, `setup` must return it. */
+type SetupRule<M extends Machine, Context> = undefined extends Context
   ? unknown
-  : { readonly setup: (node: ServiceNode<M>) => Context | Promise<Context> })
+  : { readonly setup: (node: ServiceNode<M>) => Context | Promise<Context> }
 
 type OrEmpty<Entries> = unknown extends Entries ? Record<never, never> : Entries
 
@@ -186,16 +198,7 @@ export function defineService<
   const Kinds extends string = never,
 >(
   definition: ServiceDefinition<M, Commands, CommandNames, Queries, Watches, Events, Context, Kinds> &
-    NoInfer<
-      Wiring<
-        M,
-        Commands,
-        Queries,
-        Watches,
-        Kinds,
-        NeededContext<Values<Commands> | Values<Queries> | Values<Watches>>
-      >
-    >,
+    NoInfer<SetupRule<M, NeededContext<Values<Commands> | Values<Queries> | Values<Watches>>>>,
 ): DefinedService<M, Commands, Queries, Watches, Events, Context, Kinds> {
   const given = definition as unknown as ServiceDefinition
   const { machine, previous, build, routes: _, ...reusable } = given

@@ -1,7 +1,7 @@
 // The types that follow from the entries of a definition: those of the client, and the checks of the wiring.
 
 import type { Change } from '@quorate/client'
-import type { Caller, Commands, Schema, StateOf } from '@quorate/core'
+import type { Caller, Commands, RejectionCodeOf, Schema, StateOf } from '@quorate/core'
 import type { Role } from '../access/rules.ts'
 import type { ParsedCommands } from './call.ts'
 import type {
@@ -104,39 +104,66 @@ type PrefixKindsOf<Entry> =
   | Field<TypesOf<Entry>, 'prefixKinds'>
   | KeysOf<ResultOfCall<Field<RuleOf<Entry>, 'names'>>>
 
-/** No entry has this type, so the compiler's error shows the message. */
-interface Mistake<Message extends string> {
-  readonly mistake: Message
-}
+/**
+ * The type of an option such as `commands`. The type of a wrong entry is its message, so that the compiler's error is one
+ * line that quotes it. The compiler first checks a definition without its functions. `Given` is then still unknown, and
+ * any entry must pass.
+ */
+export type Checked<K extends Kind, Given, Entries, Mistakes> = unknown extends Given
+  ? Entries | Readonly<Record<string, object | string>>
+  : [Mistakes[keyof Mistakes]] extends [never]
+    ? Given & Entries
+    : NoInfer<{
+        readonly [Name in keyof Mistakes]: [Mistakes[Name]] extends [never]
+          ? Entries[Name & keyof Entries]
+          : `${K}.${Name & string}: ${Mistakes[Name] & string}`
+      }>
 
-type CheckEntry<Entry, Value, Kinds> = [Exclude<PrefixKindsOf<Entry>, Kinds>] extends [never]
-  ? [ResultSchemaOf<Entry>] extends [never]
-    ? unknown
-    : [Value] extends [Returned<InputOf<ResultSchemaOf<Entry>>>]
-      ? unknown
-      : Mistake<'the schema result does not accept what the function returns'>
-  : Mistake<`prefixKinds lacks ${Exclude<PrefixKindsOf<Entry>, Kinds> & string}`>
+/** The first of two messages that is not `never`. */
+type Or<First, Second> = [First] extends [never] ? Second : First
 
-export type CheckCommands<M, All, Kinds> = {
-  readonly [Name in keyof All]: CheckEntry<
-    All[Name],
-    Awaited<ResultOfCall<Commands<M>[Name & keyof Commands<M>]>>,
-    Kinds
-  >
-}
+type EntryMistake<K extends Kind, Entry, Value, Kinds> =
+  | `it belongs in ${Exclude<Field<Entry, 'kind'>, K> & string}`
+  | `prefixKinds lacks '${Exclude<PrefixKindsOf<Entry>, Kinds> & string}'`
+  | ([ResultSchemaOf<Entry>] extends [never]
+      ? never
+      : [Value] extends [Returned<InputOf<ResultSchemaOf<Entry>>>]
+        ? never
+        : 'the schema result does not accept what the function returns')
 
-type CheckRead<K extends Kind, Entry, Value, Kinds> = [Value] extends [never]
-  ? CheckEntry<Entry, Value, Kinds>
-  : [K, Value] extends ['watches', Rows<infer Row>]
-    ? CheckEntry<Entry, Row, Kinds>
-    : [Value] extends [IterableIterator<unknown>]
-      ? Mistake<
-          K extends 'watches'
-            ? 'return rows without a limit, or an array: [...rows]'
-            : 'return an array: [...rows]'
+type RuleMistake<M, Rule> = Rule extends string
+  ? `there is no role '${Exclude<Rule, Role>}'`
+  :
+      | `there is no option '${Exclude<keyof Rule, keyof CommandRule<M, never>> & string}'`
+      | (Rule extends { readonly role: infer Given } ? RuleMistake<M, Given> : 'role is missing')
+      | `retry.on: the machine has no rejection '${Exclude<Field<Field<Rule, 'retry'>, 'on'>, RejectionCodeOf<M>> & string}'`
+
+export type CommandMistakes<M, All, Kinds> = {
+  readonly [Name in keyof All]: All[Name] extends { readonly kind: Kind }
+    ? EntryMistake<'commands', All[Name], never, Kinds>
+    : Name extends keyof Commands<M>
+      ? Or<
+          RuleMistake<M, All[Name]>,
+          EntryMistake<'commands', All[Name], Awaited<ResultOfCall<Commands<M>[Name]>>, Kinds>
         >
-      : CheckEntry<Entry, Value, Kinds>
-
-export type CheckReads<K extends Kind, All, Kinds> = {
-  readonly [Name in keyof All]: CheckRead<K, All[Name], ResultOfCall<All[Name]>, Kinds>
+      : `the machine has no command '${Name & string}'`
 }
+
+type ReadMistake<K extends Kind, Entry, Value, Kinds> = [Value] extends [never]
+  ? EntryMistake<K, Entry, never, Kinds>
+  : [K, Value] extends ['watches', Rows<infer Row>]
+    ? EntryMistake<K, Entry, Row, Kinds>
+    : [Value] extends [IterableIterator<unknown>]
+      ? K extends 'watches'
+        ? 'return rows without a limit, or an array: [...rows]'
+        : 'return an array: [...rows]'
+      : [Value] extends [Promise<unknown>]
+        ? 'the function must be synchronous'
+        : EntryMistake<K, Entry, Value, Kinds>
+
+export type ReadMistakes<K extends Kind, All, Kinds> = {
+  readonly [Name in keyof All]: ReadMistake<K, All[Name], NotAny<ResultOfCall<All[Name]>>, Kinds>
+}
+
+/** A function with an error in its body returns `any`, which must not cause a second error. */
+type NotAny<Value> = [unknown] extends [Value] ? ([Value] extends [object] ? never : Value) : Value

@@ -261,7 +261,9 @@ const reindexed = defineMachine({
   version: 2,
   previous: ungrown,
   initial: () => ({
-    jobs: new Table<{ meta: { status: string } }>().indexedBy({ status: ({ meta }) => `${meta.status}er!` }),
+    jobs: new Table<{ meta: { status: string } }>().indexedBy({
+      status: ({ meta }): string => `${meta.status}er!`,
+    }),
   }),
   reducers: {},
 })

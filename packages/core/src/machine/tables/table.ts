@@ -70,7 +70,16 @@ export type TableIndexKeys<Keys> = { readonly [Name in keyof Keys]: IndexKey }
 
 /** A table as readers see it, for example in `replica.state`. It lacks the methods that write. */
 export interface ReadonlyTable<Value, Keys extends TableIndexKeys<Keys> = Record<never, never>>
-  extends Omit<Table<Value, Keys>, 'set' | 'update' | 'delete' | 'clear'> {}
+  extends Omit<Table<Value, Keys>, 'set' | 'update' | 'delete' | 'clear' | 'indexedBy'> {
+  /** See `Table.indexedBy`. */
+  indexedBy<NewKeys extends TableIndexKeys<NewKeys>>(
+    indexes: TableIndexes<Value, NewKeys>,
+  ): ReadonlyTable<Value, NewKeys>
+}
+
+type TableIndexes<Value, Keys> = {
+  readonly [Name in keyof Keys]: (value: Immutable<Value>) => Keys[Name] | readonly Keys[Name][] | undefined
+}
 
 /** Decides who can write into a table, and records the changes. */
 export interface TableOwner extends ChangeLog {
@@ -101,7 +110,7 @@ class TableInternals {
 }
 
 /** Gives other modules access to the private tree and owner of a table. */
-export let internalsOf: (table: Table<unknown>) => TableInternals
+export let internalsOf: <Value>(table: Table<Value>) => TableInternals
 /** Makes a table from a tree, without copying it. */
 export let tableFrom: (tree: TableTree, owner: TableOwner) => Table<unknown>
 
@@ -132,12 +141,14 @@ export let tableFrom: (tree: TableTree, owner: TableOwner) => Table<unknown>
  * - A value can be anything that a state can contain, except for a table. `set` stores a copy, and all methods return
  *   frozen values.
  */
-export class Table<Value, Keys extends TableIndexKeys<Keys> = Record<never, never>> {
+export class Table<in out Value, Keys extends TableIndexKeys<Keys> = Record<never, never>> {
   static {
     internalsOf = (table) => new TableInternals(table.#tree, table.#owner)
     tableFrom = (tree, owner) => new Table(new TableInternals(tree, owner) as never)
   }
 
+  /** Only the compiler has this property. With it, code that needs an index accepts no table without it. */
+  declare readonly indexKeys?: Keys
   readonly #tree: TableTree
   readonly #owner: TableOwner
 
@@ -293,11 +304,7 @@ export class Table<Value, Keys extends TableIndexKeys<Keys> = Record<never, neve
    * @throws {QuorateError} `BadOption`: a reducer calls it, or a function returned a value that is not an index key
    */
   indexedBy<NewKeys extends TableIndexKeys<NewKeys>>(
-    indexes: {
-      readonly [Name in keyof NewKeys]: (
-        value: Immutable<Value>,
-      ) => NewKeys[Name] | readonly NewKeys[Name][] | undefined
-    },
+    indexes: TableIndexes<Value, NewKeys>,
   ): Table<Value, NewKeys> {
     const owner = newTableOwner()
     this.#owner.reads?.rows({})

@@ -219,7 +219,7 @@ const machine = defineMachine({
   initial: (): State => ({
     left: new Table<Value>().indexedBy(indexes),
     total: 0,
-    right: new Table([['m', 1]]),
+    right: new Table<Value>([['m', 1]]),
   }),
   timers: reducers,
   reducers,

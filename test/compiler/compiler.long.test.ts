@@ -1,0 +1,83 @@
+// Compiles the cases of cases.ts with the oldest supported TypeScript and with ours, as `tsc --strict` does.
+
+import { execFileSync, spawnSync } from 'node:child_process'
+import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { createRequire } from 'node:module'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { test } from 'uvu'
+import { ok } from 'uvu/assert'
+import { type Case, cases, prelude } from './cases.ts'
+
+/** The compiler starts with the type of the wrong value, which it cuts at 320 characters. */
+const messageLengthMax = 420
+const modules = join(import.meta.dirname, '../../node_modules')
+const folder = mkdtempSync(join(tmpdir(), 'quorate-compiler-'))
+const file = join(folder, 'cases.mts')
+const blocks = cases.map(({ code }, place) => `{ // case ${place}\n${code}\n}`)
+const lines = [prelude, ...blocks].join('\n').split('\n')
+
+const compilerOptions = {
+  strict: true,
+  noEmit: true,
+  skipLibCheck: true,
+  target: 'es2023',
+  module: 'nodenext',
+  types: ['node'],
+  allowImportingTsExtensions: true,
+  customConditions: ['@quorate/source'],
+}
+
+test.before(() => {
+  symlinkSync(modules, join(folder, 'node_modules'))
+  writeFileSync(file, lines.join('\n'))
+  writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify({ compilerOptions, files: [file] }))
+})
+
+test.after(() => rmSync(folder, { recursive: true }))
+
+function findProblem({ says, isLong }: Case, messages: readonly string[]): string | null {
+  const [message, ...more] = messages
+  if (message === undefined) return says === null ? null : 'compiles'
+  if (says === null) return 'does not compile'
+  if (more.length > 0) return 'has several errors'
+  if (!message.split('\n')[0]?.includes(says)) return `does not say "${says}" in its first line`
+  return isLong || message.length <= messageLengthMax ? null : `has an error of ${message.length} characters`
+}
+
+function checkOutput(output: string): void {
+  const errors = [...output.matchAll(/cases\.mts\((\d+),\d+\): error TS\d+: (.*(?:\n .*)*)/g)].map(
+    ([, line, message = '']) => ({
+      start: lines.slice(0, Number(line)).findLast((each) => each.startsWith('{ // case ')),
+      message,
+    }),
+  )
+  const problems = cases.flatMap((each, place) => {
+    const messages = errors
+      .filter(({ start }) => start === `{ // case ${place}`)
+      .map(({ message }) => message)
+    const problem = findProblem(each, messages)
+    return problem === null ? [] : [[`${each.name}: ${problem}`, ...messages].join('\n    ')]
+  })
+  const inPrelude = errors.filter(({ start }) => start === undefined).map(({ message }) => message)
+  const report = [...inPrelude, ...problems].join('\n')
+  ok(report === '', report)
+}
+
+test('TypeScript 7 accepts each correct case, and names each mistake', () => {
+  const options = { cwd: folder, encoding: 'utf8', maxBuffer: 2 ** 26 } as const
+  checkOutput(spawnSync(join(modules, '.bin/tsc'), ['--pretty', 'false'], options).stdout)
+})
+
+test('TypeScript 5.8 does the same', () => {
+  const prefix = join(folder, 'old')
+  execFileSync('npm', ['install', '--prefer-offline', '--no-audit', '--prefix', prefix, 'typescript@5.8.3'])
+  // Unlike tsc, the API can check one file without the sources that it imports.
+  const ts = createRequire(`${prefix}/`)('typescript')
+  const { options } = ts.convertCompilerOptionsFromJson(compilerOptions, folder)
+  const program = ts.createProgram([file], options)
+  const errors = program.getSemanticDiagnostics(program.getSourceFile(file))
+  checkOutput(ts.formatDiagnostics(errors, ts.createCompilerHost(options)))
+})
+
+test.run()
