@@ -55,6 +55,8 @@ const uniqueObject = () => Object.fromEntries(Array.from({ length: 15 }, () => [
 
 const inStore = (fills: string[], key: typeof longKey, bytes: number, ttlMs: number | null): StateKind => ({
   fills,
+  // The store's quotas leave room for the other services.
+  code: 'full',
   add: (group, id) =>
     group
       .part('store')
