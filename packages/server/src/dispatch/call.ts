@@ -141,6 +141,21 @@ const lastRetries = new WeakMap<ServiceNode, Promise<unknown>>()
 /** Lets a waiting function depend on the whole state. */
 const readAll = (state: unknown): unknown => Object.keys(Object(state))
 
+/** Returns a promise that tells when somebody awaits it. `await` would bypass the `then` of a native one. */
+function observe<T>(promise: Promise<T>, onAwait: () => void): Promise<T> {
+  const use = (): Promise<T> => {
+    onAwait()
+    return promise
+  }
+  return {
+    // biome-ignore lint/suspicious/noThenProperty: it stands for a promise.
+    then: (resolve, reject) => use().then(resolve, reject),
+    catch: (reject) => use().catch(reject),
+    finally: (end) => use().finally(end),
+    [Symbol.toStringTag]: 'Promise',
+  }
+}
+
 const submitters: ProxyHandler<CommandCall> = {
   // `await` looks up `then` on any object.
   get: (call, name) =>
@@ -158,8 +173,8 @@ export class CommandCall extends ReadCall implements Call {
   readonly #sender: Sender
   #hasSubmitted = false
   #hasFailed = false
-  /** The command, until it has an outcome. */
-  #pending: Promise<unknown> | null = null
+  /** The command's outcome, as long as the operation's code has not asked for it. */
+  #ignored: Promise<unknown> | null = null
 
   /** @param checked `null` in a hand-written route */
   constructor(
@@ -204,16 +219,18 @@ export class CommandCall extends ReadCall implements Call {
       retry === undefined
         ? this.#submit(name, input)
         : this.#submitWhenAllowed(retry, (retryOn) => this.#submit(name, input, retryOn))
-    this.#pending = outcome.finally(() => {
-      this.#pending = null
+    this.#ignored = outcome
+    // Otherwise, a missing `await` would let a client end the process with an unhandled rejection.
+    outcome.catch(() => {})
+    return observe(outcome, () => {
+      this.#ignored = null
     })
-    return this.#pending
   }
 
   /** Returns the result of the operation's code. If that has not awaited its command, the call shares its outcome. */
   async finish(returned: unknown): Promise<unknown> {
     const result = await returned
-    if (this.#pending !== null) await this.#pending
+    if (this.#ignored !== null) await this.#ignored
     return result
   }
 

@@ -31,6 +31,21 @@ const service = defineService({
     unthrown: 'client',
     returned: 'client',
     unawaited: define.command({ ...shape, run: (_, call) => void call.submit.rejected() }),
+    unawaitedAndSlow: define.command({
+      ...shape,
+      async run(_, call) {
+        void call.submit.rejected()
+        for (const _ of [1, 2]) await call.node.submit.rejected().catch(() => {})
+      },
+    }),
+    unawaitedAndFailing: define.command({
+      ...shape,
+      run(_, call) {
+        void call.submit.rejected()
+        throw new Rejection('other')
+      },
+    }),
+    caught: define.command({ ...shape, run: (_, call) => call.submit.rejected().catch(() => {}) }),
     returnedByOperation: define.command({ ...shape, run: () => new RequestError(403, 'forbidden', 'No') }),
   },
   queries: { returnedByQuery: () => new Rejection('no') },
@@ -50,6 +65,9 @@ test('a call fails if its code forgets to throw or to await a rejection', async 
       returned: await codeOf(client.submit.returned()),
       returnedByOperation: await codeOf(client.submit.returnedByOperation()),
       returnedByQuery: await codeOf(client.query.returnedByQuery()),
+      unawaitedAndFailing: await codeOf(client.submit.unawaitedAndFailing()),
+      unawaitedAndSlow: await codeOf(client.submit.unawaitedAndSlow()),
+      caught: await codeOf(client.submit.caught()),
       unawaited: await codeOf(client.submit.unawaited()),
     },
     {
@@ -57,6 +75,9 @@ test('a call fails if its code forgets to throw or to await a rejection', async 
       returned: 'reducer-failed',
       returnedByOperation: 'bad-result',
       returnedByQuery: 'bad-result',
+      unawaitedAndFailing: 'other',
+      unawaitedAndSlow: 'no',
+      caught: 'success',
       unawaited: 'no',
     },
   )
