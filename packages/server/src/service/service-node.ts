@@ -140,7 +140,7 @@ export class ServiceNode<M extends Machine = Machine> {
 
   /** State of this replica, which may be out of date. */
   get state(): StateOf<M> {
-    return this.replica.state
+    return this.waits.state
   }
 
   /** The group as this node sees it: the result of the query `status`, without the names of effects. */

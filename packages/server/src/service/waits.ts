@@ -36,6 +36,8 @@ export class Waits<State = unknown> {
   readonly #forEvents = new Set<Waiter>()
   /** `null` while nobody waits. */
   #following: { seen: Seen; readonly stop: () => void } | null = null
+  /** True if `state` was read since the last `track` started. */
+  #hasReadState = false
 
   constructor(replica: Replica) {
     this.#replica = replica
@@ -44,6 +46,12 @@ export class Waits<State = unknown> {
   /** Names the log and the machine's version. An index means something only within its epoch. */
   get epoch(): string {
     return `${this.#replica.history.id}.${this.#replica.version}`
+  }
+
+  /** This node's state. If the function of `track` reads it instead of its argument, each change wakes that wait. */
+  get state(): State {
+    this.#hasReadState = true
+    return this.#replica.state as State
   }
 
   /**
@@ -55,7 +63,9 @@ export class Waits<State = unknown> {
     read: (state: State) => Result,
     wake: () => void,
   ): { readonly result: Result; readonly wait: Wait } {
+    this.#hasReadState = false
     const { result, reads } = recordReads(this.#replica.state as State, read)
+    if (this.#hasReadState) reads.fields.add(null)
     const waiter = this.#createWaiter(wake)
     this.#readers.add(waiter, reads)
     return { result, wait: this.#toWait(waiter) }
