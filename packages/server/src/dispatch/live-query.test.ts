@@ -56,6 +56,8 @@ function note(input: string): string {
   return input
 }
 
+const define = operationsOf<typeof machine>()
+
 const service = defineService({
   machine,
   authenticate: (token) => ({ name: 'ann', claims: { org: token } }),
@@ -65,7 +67,14 @@ const service = defineService({
     take: { role: 'client', retry: { on: 'missing', when: ({ flags }, key) => flags.has(note(key)) } },
   },
   queries: {
-    table: operationsOf<typeof machine>().query({
+    ofNode: define.query({
+      role: 'reader',
+      waits: true,
+      input: z.string(),
+      result: z.boolean(),
+      run: (key, call) => call.until(() => call.node.state.flags.has(note(key)), Boolean),
+    }),
+    table: define.query({
       role: 'reader',
       waits: true,
       input: z.string(),
@@ -89,6 +98,14 @@ const service = defineService({
     orgRows: (state, _, { claims }) => state.flags.prefix(`${claims?.org}/`),
     orgText: (state, _, { claims }) => state.flags.get(`${claims?.org}/1`)?.text,
     limited: ({ flags }) => flags.range({ limit: 1 }) as unknown,
+    sometimes: ({ flags, chosen }) => (chosen === 'nothing' ? null : flags.prefix('s/')) as unknown,
+    orNone: ({ flags, chosen }) => (chosen === 'nothing' ? flags.range({ below: '' }) : flags.prefix('s/')),
+    ofNode: define.watch({
+      role: 'reader',
+      input: z.string(),
+      result: flag,
+      open: (prefix, call) => call.follow(() => call.node.state.flags.prefix(prefix)),
+    }),
   },
   events: 'reader',
 })
@@ -164,6 +181,34 @@ test('rows with a limit cannot be watched', async ({ group }) => {
     .catch((error) => error)
   is(error.code, 'query-failed')
   match(error.message, 'Remove the limit')
+})
+
+test('a watch cannot switch between rows and a value, but between rows and none', async ({
+  group,
+  submit,
+}) => {
+  await using client = open(group)
+  await submit.set({ 's/1': row('a') })
+  const [sometimes, orNone] = [client.watch.sometimes(), client.watch.orNone()]
+  await Promise.all([read(sometimes), read(orNone)])
+  await submit.choose('nothing')
+  match((await sometimes.next().catch((error) => error)).message, "range({ below: '' })")
+  is(show(await read(orNone)), 's/1=-')
+})
+
+test('a function that reads node.state instead of its argument misses no change', async ({
+  group,
+  submit,
+}) => {
+  await using client = open(group)
+  const rows = client.live.ofNode('n/')
+  rows.subscribe(() => {})
+  await client.sync()
+  const found = client.query.ofNode('n/1', { holdMs: 50_000 })
+  await waitUntil(() => evaluated.includes('n/1'))
+  await submit.set({ 'n/1': row('a') })
+  await waitUntil(() => rows.getSnapshot().value?.has('n/1') === true, 'the watch has the row')
+  is(await found, true)
 })
 
 /** Returns the events of a watch up to its first position, and that position. */

@@ -78,7 +78,9 @@ export class LiveQuery extends HistoryFeed {
       earlier.epoch === waits.epoch &&
       earlier.digest[0] !== digest[0]
     )
-      throw new TypeError('A watch must always return rows of a table, or never')
+      throw new TypeError(
+        "A watch must always return rows of a table, or never. For no rows, return table.range({ below: '' })",
+      )
     const now = { epoch: waits.epoch, index: history.last, digest }
     if (isValue) return this.#sendValue(result, earlier, now)
     if (earlier?.digest === digest && this.#isKnown(earlier) && !isTorn) {

@@ -72,7 +72,7 @@ export const notes = defineService({
     note: query(z.string(), (state, key) => state.notes.get(key)),
     size: query(z.void(), (state) => state.notes.size, { result: z.int() }),
     firstKey: query(z.void(), (state) => state.notes.first()?.[0], { result: z.string().optional() }),
-    table: (state) => state.notes,
+    table: (state): unknown => state.notes,
   },
   watches: {
     notes: (state) => state.notes,

@@ -128,7 +128,7 @@ export interface Followed<Value = unknown> {
 /** A table, or its `range`, `prefix` or `where` without a limit, as far as the types of a watch need it. */
 export type Rows<Row> =
   | (Pick<ReadonlyTable<unknown>, 'size' | 'first'> & { get(key: string): Row | undefined })
-  | { readonly selects: Row }
+  | { readonly selects: Row; next(): unknown }
 
 /** An operation as the dispatcher sees it. */
 export type AnyOperation = RunOperation | WatchOperation

@@ -153,13 +153,13 @@ type ReadMistake<K extends Kind, Entry, Value, Kinds> = [Value] extends [never]
   ? EntryMistake<K, Entry, never, Kinds>
   : [K, Value] extends ['watches', Rows<infer Row>]
     ? EntryMistake<K, Entry, Row, Kinds>
-    : [Value] extends [IterableIterator<unknown>]
-      ? K extends 'watches'
-        ? 'return rows without a limit, or an array: [...rows]'
-        : 'return an array: [...rows]'
-      : [Value] extends [Promise<unknown>]
+    : [Extract<Value, IterableIterator<unknown> | Rows<unknown>>] extends [never]
+      ? [Value] extends [Promise<unknown>]
         ? 'the function must be synchronous'
         : EntryMistake<K, Entry, Value, Kinds>
+      : K extends 'watches'
+        ? 'return rows without a limit in every branch, or an array in every branch: [...rows]'
+        : 'return an array: [...rows]'
 
 export type ReadMistakes<K extends Kind, All, Kinds> = {
   readonly [Name in keyof All]: ReadMistake<K, All[Name], NotAny<ResultOfCall<All[Name]>>, Kinds>

@@ -63,6 +63,13 @@ export async function compileOnly(): Promise<void> {
   defineService({ machine, watches: { few: ({ pools }) => pools.prefix('a', { limit: 3 }) } })
   // @ts-expect-error A query must return data.
   defineService({ machine, queries: { some: ({ pools }) => pools.prefix('a') } })
+  // @ts-expect-error A watch returns rows always, or never.
+  defineService({ machine, watches: { some: ({ pools }) => (pools.has('a') ? pools.prefix('a') : null) } })
+  // @ts-expect-error The same holds for a whole table.
+  defineService({ machine, watches: { some: ({ pools }) => (pools.has('a') ? pools : []) } })
+  defineService({ machine, queries: { untyped: () => JSON.parse('1') } })
+  const form = defineService({ machine, watches: { fields: () => ({ selects: 1 }) } })
+  for await (const { selects } of connect<typeof form>('').watch.fields()) selects satisfies number
   // @ts-expect-error A query cannot submit.
   define.query({ ...shape, run: (name, call) => call.submit.grow(name) })
   // @ts-expect-error The kind is not declared.
