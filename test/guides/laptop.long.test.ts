@@ -1,10 +1,11 @@
 // `--dev` and `npm start` on a developer's computer: restarts after edits, other web pages, and a system without /proc.
 
-import { spawn } from 'node:child_process'
+import { execSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'
+import { connect } from '@quorate/client'
 import { test } from 'uvu'
-import { equal, is, match, ok } from 'uvu/assert'
+import { equal, is, match, not, ok } from 'uvu/assert'
 import { temporaryFolder } from '../../scripts/temporary-folder.ts'
 import { clusterTest } from '../support/cluster-test.ts'
 import { waitUntil } from '../support/wait-until.ts'
@@ -23,7 +24,9 @@ async function start([program = '', ...args]: readonly string[], edit = 'none') 
   const post = (headers = {}) => fetch(`${url}/commands/add`, { method: 'POST', headers })
   return {
     url,
+    page,
     token,
+    client: connect(url as string),
     post,
     warnings: output.match(/(WARN|ERROR).*/g) ?? [],
     add: async () => ((await (await post()).json()) as { result: number }).result,
@@ -38,27 +41,67 @@ async function start([program = '', ...args]: readonly string[], edit = 'none') 
   }
 }
 
-test('a restart keeps the token, and keeps the data as long as the machine fits it', async () => {
+test('a save keeps the token and the data, and says which edits need a new version in production', async () => {
   const command = [...dev, '--storage', temporaryFolder('dev')]
   const tokens = new Set<string>()
-  for (const [edit, result, reason] of [
+  for (const [edit, result, change] of [
     ['none', 1],
     ['none', 2],
-    ['nextVersion', 3],
-    ['none', 1, 'version is lower'],
-    ['otherResult', 10, 'without a new version'],
-    ['newCommand', 1, 'without a new version'],
-    ['noPrevious', 1, "'previous' lacks"],
-    ['otherName', 1],
+    ['otherResult', 12, "changes reducer 'add'"],
+    ['newCommand', 13, "adds reducer 'wait'"],
+    ['newField', 113, "adds field 'step'"],
+    ['newIndex', 114, 'changes initial'],
+    ['lostField', 115, "removes field 'rows'"],
+    ['typo', undefined, "changes reducer 'add'"],
+    ['none', 116, "changes reducer 'add'"],
+    ['nextVersion', 1001],
   ] as const) {
     await using run = await start(command, edit)
     tokens.add(run.token)
     is(await run.add(), result, edit)
-    const lines = run.warnings.filter((line) => line.includes('afresh'))
-    is(lines.length, reason ? 1 : 0, edit)
-    if (reason) match(lines.join(), reason)
+    is(run.warnings.length, change ? 1 : 0, `${run.warnings}`)
+    if (change) match(run.warnings.join(), new RegExp(`${change}.*version 2`))
+    if (edit !== 'nextVersion') continue
+    // Five runs have added a row, a timer and an effect, and so has this one.
+    for (const [query, input] of [
+      ['timers', {}],
+      ['effects', {}],
+    ] as const)
+      is((await run.client.admin.query[query](input)).items.length, 6, query)
   }
   is(tokens.size, 1)
+})
+
+test('data that does not fit is moved aside, and the advice brings it back', async () => {
+  for (const [before, edit, reason] of [
+    ['nextVersion', 'none', 'version is lower'],
+    ['none', 'noPrevious', "'previous' lacks"],
+    ['none', 'otherType', "field 'value' was a number"],
+    ['none', 'lostTimer', 'needs timers.remind'],
+  ] as const) {
+    const command = [...dev, '--storage', temporaryFolder('dev with space')]
+    const add = async (edit: string) => {
+      await using run = await start(command, edit)
+      return { result: await run.add(), log: run.warnings.join() }
+    }
+    await add(before)
+    const { result, log } = await add(edit)
+    is(result, 1, edit)
+    match(log, reason)
+    execSync(/and run: (.*)/.exec(log)?.[1] as string)
+    is((await add(before)).result, 2, edit)
+  }
+})
+
+test('a start that fails keeps the data', async () => {
+  const command = [...dev, '--storage', temporaryFolder('dev')]
+  for (const result of [1, 2]) {
+    {
+      await using run = await start(command)
+      is(await run.add(), result)
+    }
+    match(await start(command, 'badIndex').then(String, String), 'The saved data is unchanged')
+  }
 })
 
 test('the data survives the faults of the playground, and SIGKILL', async () => {
@@ -69,6 +112,17 @@ test('the data survives the faults of the playground, and SIGKILL', async () => 
     is(await run.add(), place + 1)
     run.kill()
   }
+})
+
+test("the playground of quorate shows a cluster's keys, and explains the framework's own commands", async () => {
+  await using run = await start([...node, 'services/quorate/src/main.ts', 'serve', '--dev'])
+  let text = ''
+  for await (const part of (await fetch(`${run.page}playground/events?token=${run.token}`)).body ?? []) {
+    text += Buffer.from(part)
+    if (text.includes('endedRunsMax')) break
+  }
+  match(text, '"quorate.jobs.endedRunsMax"')
+  not.match(text, '"name":"$')
 })
 
 test('pages on localhost may use the nodes, and other pages may not', async () => {

@@ -94,6 +94,33 @@ test('each step works, from a clone to three hosts', async () => {
   ok(existsSync(join(project, 'dist/tickets.mjs')))
 })
 
+test('npm run dev keeps the data through each save', async () => {
+  const file = join(project, 'src/v1.ts')
+  const original = readFileSync(file, 'utf8')
+  await using dev = start('npm run dev')
+  const untilStarts = (count: number) =>
+    waitUntil(
+      () => dev.output.split('in a browser').length > count,
+      () => dev.output + dev.errors,
+    )
+  await untilStarts(1)
+  const seats = ['A1']
+  for (const [from, to] of [
+    ['reducers: {', 'reducers: { clear({ seats }) { seats.clear() },'],
+    ['initial: () => ({', 'initial: () => ({ visits: 0,'],
+    ['ctx.cancel', 'ctx.cancle'],
+    ['', ''],
+  ] as const) {
+    const order = `'{"seat": "A1${seats.length}", "customer": "ann"}'`
+    await start(`for verb in hold buy; do npx tsx src/main.ts call $verb ${order} || true; done`).finish()
+    seats.push(`A1${seats.length}`)
+    writeFileSync(file, original.replace(from, to))
+    await untilStarts(seats.length)
+    equal(JSON.parse(await start(`npx tsx src/main.ts call seatsOf '"ann"'`).finish()), seats, to)
+  }
+  match(dev.output, /adds reducer 'clear'.*adds field 'visits'.*changes reducer 'buy'/s)
+})
+
 const untilActive = (id: number): Promise<void> =>
   waitUntil(async () => (await host(id).exec('systemctl is-active tickets')).code === 0, 'the node')
 

@@ -5,6 +5,7 @@ export { asBrief, asJson, asText } from './machine/show-values.ts'
 export { listIndexes } from './machine/tables/table.ts'
 export { seekEntries } from './machine/tables/table-cursors.ts'
 export { type Ballot, describeBallot } from './model/ballot.ts'
+export { carryOver } from './replica/carry-over.ts'
 export {
   checkUpgrade,
   endOf,

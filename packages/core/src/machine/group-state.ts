@@ -105,7 +105,7 @@ interface SavedGroup extends Omit<GroupState, 'sessions' | 'keys' | 'timers' | '
 export function snapshotEncoder(
   machine: Machine,
   state: GroupState,
-  application: ReadableApplication,
+  application: Pick<ReadableApplication, 'save'>,
 ): ChunkEncoder {
   const { keys, timers, effects } = state
   const large = { keys: keys.save(), timers: timers.all().map(saveTimer), effects: effects.save() }

@@ -75,7 +75,7 @@ function step(before: Migration, next: Machine): Migration {
 }
 
 /** Throws if `next` has no function for a pending timer or effect. Drops such an effect if it was stopped. */
-function checkPendingWork({ functions, version }: Machine, timers: Timers, effects: Effects): void {
+export function checkPendingWork({ functions, version }: Machine, timers: Timers, effects: Effects): void {
   const lacks =
     `which version ${version} lacks. ` +
     'Keep the function in the new version, or cancel what needs it in migrate, with ctx.cancel or ctx.stop'

@@ -17,7 +17,7 @@ import type { StorageOwner, StorageRecord, Stored } from '../ports/storage.ts'
 import { replay } from './apply.ts'
 import { historyChanged } from './call-errors.ts'
 import { systemClock } from './clock.ts'
-import type { LoadedState } from './loop.ts'
+import type { LoadedState, Replayed } from './loop.ts'
 import type { CompleteOptions } from './options.ts'
 import { checkStoredVersions, loadSnapshot } from './stored-state.ts'
 
@@ -43,11 +43,7 @@ export interface StateAt {
  * @throws the signal's reason
  */
 export async function stateAtEnd(machine: Machine, stored: Stored, signal?: AbortSignal): Promise<StateAt> {
-  checkMachineName(machine, stored)
-  const found = await loadSnapshot(stored)
-  const commit = found.start.index + found.entries.length
-  const whole = { ...found, record: { ...found.record, commit } }
-  const { replicated, changedAt } = await replay(new ReplicatedState(machine), whole, systemClock, signal)
+  const { replicated, changedAt } = await replayAll(machine, stored, signal)
   // This is no error here, because a replay is the way to debug such a machine.
   if (changedAt !== null)
     process.emitWarning(`At entry ${changedAt}, this machine gives another state than the replica had`, {
@@ -56,6 +52,15 @@ export async function stateAtEnd(machine: Machine, stored: Stored, signal?: Abor
   const { index, timeMs, members } = replicated
   const versions = { protocol: replicated.versions.protocol, machine: replicated.versions.machine }
   return { index, state: replicated.state, digest: replicated.digest(), timeMs, versions, members }
+}
+
+/** Applies all stored entries, even those that were not committed. */
+export async function replayAll(machine: Machine, stored: Stored, signal?: AbortSignal): Promise<Replayed> {
+  checkMachineName(machine, stored)
+  const found = await loadSnapshot(stored)
+  const commit = found.start.index + found.entries.length
+  const whole = { ...found, record: { ...found.record, commit } }
+  return replay(new ReplicatedState(machine), whole, systemClock, signal)
 }
 
 function checkMachineName(machine: Machine, { owner }: Stored): void {

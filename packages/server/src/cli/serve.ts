@@ -237,7 +237,7 @@ export function serveCommand<M extends Machine, Own = object>(program: ServiceCl
     .addOption(
       new Option(
         '--dev',
-        'run three nodes in this process, without Corosync, at --port and the next two ports, and a playground to crash them at the port after these. With --storage, they keep their data and the token, until the machine no longer fits the data',
+        'run three nodes in this process, without Corosync, at --port and the next two ports, and a playground to crash them at the port after these. With --storage, they keep their data and the token, also if the code changes',
       ).conflicts(['directPort', 'advertise', 'policy', 'acceptHistory', 'operator', 'configPrefix']),
     )
     .action((options) => run(program, options as typeof options & Own))
@@ -357,20 +357,29 @@ function prepareSocket(group: string): string {
 }
 
 function runThree<M extends Machine>(
-  service: Service<M> & Pick<ServiceCli<M>, 'examples'>,
+  service: Service<M> & Pick<ServiceCli<M>, 'examples' | 'configPrefix'>,
   { host, port, storage }: Options,
   access: Access,
   log: Logger,
 ): Promise<void> {
   // The developer's own web page has another port, such as Vite's 5173.
   const allowedHosts = [...(access.allowedHosts ?? []), 'localhost', '127.0.0.1']
-  const options = { ...access, allowedHosts, host, port, log, isQuiet: true, showsBugs: true }
-  const saved =
-    storage === undefined ? null : new SavedData(storage, `${access.group}.${service.machine.name}`)
+  const { configPrefix: prefix } = service
+  const options = {
+    ...access,
+    allowedHosts,
+    host,
+    port,
+    log,
+    isQuiet: true,
+    showsBugs: true,
+    ...(prefix && { prefix }),
+  }
+  const saved = storage === undefined ? null : new SavedData(storage, access.group, service.machine, log)
   return servePlayground({
     openStage(pageUrl) {
       const open = (disks?: Disks) => openMemoryStage(service, { ...options, pageUrl }, disks)
-      return saved?.openStage(open, log) ?? open()
+      return saved?.openStage(open) ?? open()
     },
     savedToken: saved?.token,
     port,

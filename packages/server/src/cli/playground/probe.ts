@@ -91,10 +91,25 @@ function createDelay(): (delayMs: number, task: () => void) => Promise<void> {
   }
 }
 
+/** Descriptions of the framework's own commands, for newcomers. */
+const ownCommands: Readonly<Record<string, string>> = {
+  $offer: 'a node is ready for work',
+  $settle: 'an effect has finished',
+  $report: 'a node reports its limits',
+  $drain: 'a node drains or resumes',
+  $metadata: 'a URL, token or setting is stored',
+  $cron: 'next times of a schedule',
+}
+
 function describeEntry({ type, nodeids, commands, ...position }: InspectedEntry): PlaygroundEntry {
   const { name, input } =
     commands[0] ?? (type === 'view' ? { name: 'new epoch of nodes', input: nodeids } : { name: type })
   // The inputs of the framework's own commands may contain secrets.
   const isShown = !name.startsWith('$') && input !== undefined
-  return { ...position, name, input: isShown ? asJson(input, inputLengthMax) : null, count: commands.length }
+  return {
+    ...position,
+    name: ownCommands[name] ?? name,
+    input: isShown ? asJson(input, inputLengthMax) : null,
+    count: commands.length,
+  }
 }

@@ -1,53 +1,133 @@
 // `--dev --storage`: the data and the token of a playground survive the restart after each save.
+//
+// Edited code cannot repeat the log. So a process that stops replaces the log by a snapshot, while it still has the old code.
+// The next process adapts this snapshot to its machine, and gives it to all nodes.
 
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { QuorateError, type QuorateErrorCode } from '@quorate/core'
+import { promisify } from 'node:util'
+import { type Machine, QuorateError, type QuorateErrorCode, type Storage } from '@quorate/core'
+import type { Stored } from '@quorate/core/ports'
+import { carryOver, endOf, newGroup } from '@quorate/core/tools'
 import { openStorage } from '@quorate/storage'
 import type { Logger } from 'pino'
 import { generateToken } from '../../access/tokens.ts'
+import { quote } from '../command-line/shell-words.ts'
+import { findMisfit, listEdits, type Outline, outlineVersions } from './outline.ts'
+import { nodeids } from './playground.ts'
 import type { Disks, Stage } from './stage.ts'
 
-/** The errors of a machine that cannot use the stored data, each with the edit that causes it. */
-const misfits: Partial<Record<QuorateErrorCode, string>> = {
-  MachineChanged: 'it has changed without a new version',
-  UnknownReducer: 'it lacks a stored command',
+/** The errors of a machine that cannot use the saved data, each with its reason. `null`: the message is the reason. */
+const misfits: Partial<Record<QuorateErrorCode, string | null>> = {
+  MachineChanged: null,
+  UnknownReducer: null,
   VersionTooNew: 'its version is lower',
-  VersionTooOld: "its 'previous' lacks the stored version",
+  VersionTooOld: "its 'previous' lacks the saved version",
 }
 
 export class SavedData {
   /** The token of the playground. It also survives a fresh start. */
   readonly token: string
   readonly #folder: string
+  readonly #machine: Machine
+  readonly #log: Logger
 
-  /**
-   * @param path the nodes use only a subfolder, so that a fresh start never deletes the data of a real node
-   * @param owner names the group and the machine. Each owner has separate data
-   */
-  constructor(path: string, owner: string) {
+  /** @param path each group and machine has a subfolder. So `--dev` never touches the data of a real node */
+  constructor(path: string, group: string, machine: Machine, log: Logger) {
     mkdirSync(path, { recursive: true, mode: 0o700 })
     const file = join(path, 'dev-token')
     if (!existsSync(file)) writeFileSync(file, generateToken(), { mode: 0o600 })
     this.token = readFileSync(file, 'utf8').trim()
     if (this.token === '') throw new Error(`${file} is empty. Delete it`)
-    this.#folder = resolve(path, `dev-${encodeURIComponent(owner)}`)
+    this.#folder = resolve(path, `dev-${encodeURIComponent(`${group}.${machine.name}`)}`)
+    this.#machine = machine
+    this.#log = log
   }
 
-  /** Opens a stage with the saved data, or with empty disks if the machine no longer fits that data. */
-  async openStage(open: (disks: Disks) => Promise<Stage>, log: Logger): Promise<Stage> {
-    const disks: Disks = {
+  /** Opens a stage with the saved data, which it saves again when it closes. Data that does not fit is moved aside. */
+  async openStage(open: (disks: Disks) => Promise<Stage>): Promise<Stage> {
+    await this.#prepare()
+    const stage = await open({
       open: (node) => openStorage({ path: join(this.#folder, `${node}`) }),
       wipe: (node) => rmSync(join(this.#folder, `${node}`), { recursive: true, force: true }),
-    }
+    }).catch(async (error) => {
+      // The nodes may have run before the start failed.
+      await this.#save().catch(({ message }) => this.#log.warn(`The data was not saved: ${message}`))
+      throw error
+    })
+    return { ...stage, close: () => stage.close().then(() => this.#save()) }
+  }
+
+  async #prepare(): Promise<void> {
+    const file = join(this.#folder, 'outline.json')
+    const outlines = outlineVersions(this.#machine)
+    const earlier: typeof outlines = existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : {}
+    const compare = <Result>(how: (before: Outline, now: Outline) => Result) =>
+      Object.entries(outlines).flatMap(([key, now]) => {
+        const before = earlier[Number(key)]
+        return before === undefined ? [] : [{ version: Number(key), result: how(before, now) }]
+      })
     try {
-      return await open(disks)
+      await this.#save(compare(findMisfit).find(({ result }) => result)?.result)
+      for (const { version, result } of compare(listEdits)) if (result.length > 0) this.#warn(version, result)
     } catch (error) {
-      const reason = error instanceof QuorateError && misfits[error.code]
-      if (!reason) throw error
-      log.warn(`The machine no longer fits the saved data, because ${reason}. Starting afresh`)
-      rmSync(this.#folder, { recursive: true })
-      return open(disks)
+      this.#moveAside(error as Error)
+    }
+    mkdirSync(this.#folder, { recursive: true })
+    writeFileSync(`${file}.new`, JSON.stringify(outlines))
+    renameSync(`${file}.new`, file)
+  }
+
+  #warn(version: number, edits: readonly string[]): void {
+    const advice = `If version ${version} already runs in production, leave it as it was, and make the change in version ${version + 1}`
+    this.#log.warn(`This save ${edits.join(', ')}. ${advice}`)
+  }
+
+  /** @throws {Error} the error is no misfit, but a bug in the machine, or a problem of the disk */
+  #moveAside(error: Error): void {
+    const reason = error instanceof QuorateError ? misfits[error.code] : undefined
+    if (reason === undefined)
+      throw new Error(`${error.message}. The saved data is unchanged, in ${this.#folder}`, { cause: error })
+    const aside = `${this.#folder}.${new Date().toISOString().replaceAll(':', '-')}`
+    renameSync(this.#folder, aside)
+    const [from, to] = [aside, this.#folder].map((path) => quote([path]))
+    this.#log.warn(
+      `The saved data does not fit the machine: ${reason ?? error.message}. The nodes start afresh, and the data is now in ${aside}. ` +
+        `To get it back, stop the nodes, undo the change, and run: rm -r ${to} && mv ${from} ${to}`,
+    )
+  }
+
+  /**
+   * Replaces the storage of each node by a snapshot of the newest state. Each write is atomic, and all have the same data.
+   *
+   * @param misfit fails with this reason, but only once it is certain that no other process uses the data
+   */
+  async #save(misfit?: string): Promise<void> {
+    const storages: Storage[] = []
+    try {
+      for (const node of nodeids) storages.push(await openStorage({ path: join(this.#folder, `${node}`) }))
+      const contents = await Promise.all(storages.map((storage) => storage.load()))
+      const newest = contents
+        .filter((each) => each !== null)
+        .sort(compareLogs)
+        .at(-1)
+      if (newest === undefined || endOf(newest).index === 0) return
+      if (misfit !== undefined) throw new QuorateError('MachineChanged', misfit)
+      const bytes = await carryOver(this.#machine, newest)
+      const end = endOf(newest)
+      const { group } = newGroup(newest).record
+      for (const [place, storage] of storages.entries()) {
+        const write = promisify(storage.write.bind(storage))
+        const { owner, record } = newGroup(newest, { nodeid: nodeids[place], voters: nodeids })
+        await write({ chunk: { offset: 0, bytes } })
+        await write({ owner, record: { ...record, group, digest: null }, snapshot: end, begin: end })
+      }
+    } finally {
+      await Promise.all(storages.map((storage) => storage.close()))
     }
   }
 }
+
+/** The log of the latest epoch has all confirmed commands. A node that has not run since a save has no epoch. */
+const compareLogs = (a: Stored, b: Stored): number =>
+  a.record.epoch.ballot.number - b.record.epoch.ballot.number || endOf(a).index - endOf(b).index
