@@ -4,7 +4,7 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
 import { createCli, main, UsageError } from '@quorate/server/command-line'
-import { packPackages } from './checks/packages/tarballs.ts'
+import { packUnpublished } from './checks/packages/tarballs.ts'
 import { root } from './root.ts'
 import { run } from './tools.ts'
 
@@ -53,7 +53,7 @@ async function fill(folder: string, name: string): Promise<void> {
   write('package.json', `${JSON.stringify(createManifest(name), null, 2)}\n`)
   write('tsconfig.json', `${JSON.stringify(tsconfig, null, 2)}\n`)
   console.error("Building Quorate's packages ...")
-  await packPackages(root, join(folder, 'vendor'))
+  await packUnpublished(join(folder, 'vendor'))
   console.error('Installing the dependencies of the project ...')
   const tarballs = readdirSync(join(folder, 'vendor')).map((file) => `./vendor/${file}`)
   await run('npm', ['install', '--prefer-offline', '--no-audit', '--no-fund', ...tarballs], folder)

@@ -12,7 +12,8 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs'
-import { createServer } from 'node:net'
+import { createServer as createHttpServer } from 'node:http'
+import { type AddressInfo, createServer } from 'node:net'
 import { join } from 'node:path'
 import { chromium } from 'playwright-core'
 import { test } from 'uvu'
@@ -25,7 +26,8 @@ import { outcomeOf, run, tool } from './tools.ts'
 
 const parent = temporaryFolder('own-project')
 const folder = join(parent, 'tickets')
-const vitestVersion = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')).devDependencies.vitest
+const workspace = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
+const vitestVersion = workspace.devDependencies.vitest
 const shell = (commands: string, at = folder) => run('sh', ['-ec', commands], at)
 const create = (name: string) => outcomeOf('npm', ['--prefix', root, 'run', 'create', '--', name], parent)
 
@@ -65,6 +67,45 @@ test('one command creates a project, whose tests pass', async () => {
   // With this variable of our own test runner, the project's would print no report.
   match(await shell('env -u NODE_TEST_CONTEXT npm test'), /pass 2\n/)
 })
+
+const managers = {
+  npm: 'npm',
+  pnpm: `npx --yes ${workspace.packageManager}`,
+  'yarn 1': 'npx --yes yarn@1.22.22',
+  'yarn 4': 'npx --yes --package @yarnpkg/cli-dist@4.19.0 yarn',
+}
+
+for (const [name, manager] of Object.entries(managers))
+  test(`${name} installs, tests and builds the project, and asks no registry for Quorate's packages`, async () => {
+    const asked: unknown[] = []
+    await using scope = createHttpServer((request, response) => {
+      asked.push(request.url)
+      response.writeHead(404).end()
+    }).listen(0, '127.0.0.1')
+    await once(scope, 'listening')
+    const url = `http://127.0.0.1:${(scope.address() as AddressInfo).port}`
+    const copy = temporaryFolder('manager')
+    cpSync(folder, copy, {
+      recursive: true,
+      filter: (path) => !/node_modules$|package-lock.json$/.test(path),
+    })
+    writeFileSync(join(copy, '.npmrc'), `@quorate:registry=${url}\n`)
+    const registry = (await shell('npm config get registry')).trim()
+    writeFileSync(join(copy, '.yarnrc'), `registry "${registry}"\n`)
+    const lines = [
+      `npmRegistryServer: ${registry}`,
+      `npmScopes: { quorate: { npmRegistryServer: "${url}" } }`,
+      `unsafeHttpWhitelist: ["*"]`,
+      'enableImmutableInstalls: false',
+    ]
+    appendFileSync(join(copy, '.yarnrc.yml'), `${lines.join('\n')}\n`)
+    const commands = ['install', 'run test', 'run build'].map((command) => `${manager} ${command}`)
+    match(await shell(['unset NODE_TEST_CONTEXT', ...commands].join('; '), copy), /pass 2\n/)
+    const code = readFileSync(join(copy, 'dist/tickets.mjs'), 'utf8')
+    for (const cpu of ['x64', 'arm64']) ok(code.includes(`/linux_${cpu}/koffi.node\n`), cpu)
+    match(await shell('dist/tickets.mjs --help', copy), 'Usage: tickets')
+    equal(asked, [])
+  })
 
 test('a folder with files, or with a name that no service can have, is rejected', async () => {
   for (const name of ['tickets', "Ann's", 'quorate']) is((await create(name)).end, 2, name)
@@ -111,9 +152,9 @@ inBrowser('under npm run dev, a save keeps the data and the open playground', as
   appendFileSync(file, '// saved\n')
   equal(await dev.started(), first)
   await add(2, 3)
-  writeFileSync(file, readFileSync(file, 'utf8').replace('{ value: 0 }', '{ value: 100 }'))
+  writeFileSync(file, readFileSync(file, 'utf8').replace('{ value: 0 }', '{ value: 0, more: 1 }'))
   equal(await dev.started(), first)
-  await add(4, 104)
+  await add(4, 7)
 })
 
 test('with linked packages, --dev can write into a pipe', async () => {

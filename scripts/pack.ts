@@ -2,14 +2,13 @@
 
 import { resolve } from 'node:path'
 import { createCli, main } from '@quorate/server/command-line'
-import { packPackages } from './checks/packages/tarballs.ts'
-import { root } from './root.ts'
+import { packUnpublished } from './checks/packages/tarballs.ts'
 
 const cli = createCli(
   'npm run pack --',
-  'Builds all packages, and packs them as they would be published. Install the tarballs with: npm install FOLDER/*.tgz',
+  'Builds and packs all packages. They never fetch each other from a registry, so install them together: npm install FOLDER/*.tgz',
 )
   .argument('<folder>', 'where to write the tarballs')
-  .action((folder) => packPackages(root, resolve(folder)))
+  .action((folder) => packUnpublished(resolve(folder)))
 
 await main(cli)

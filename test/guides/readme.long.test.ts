@@ -1,5 +1,4 @@
-// The section "Write your own service" of the README runs as printed. A node of a cluster lends it a network of its own,
-// because the example has fixed ports.
+// The examples of the README run as printed. The service gets the network of a cluster's node, because it has fixed ports.
 
 import { once } from 'node:events'
 import { readFileSync, symlinkSync, writeFileSync } from 'node:fs'
@@ -13,8 +12,8 @@ import { waitUntil } from '../support/wait-until.ts'
 
 const test = clusterTest('the example of the README')
 
-const [, section = ''] =
-  /^## Write your own service\n(.*?)^##/ms.exec(readFileSync(join(root, 'README.md'), 'utf8')) ?? []
+const readme = readFileSync(join(root, 'README.md'), 'utf8')
+const [, section = ''] = /^## Write your own service\n(.*?)^##/ms.exec(readme) ?? []
 const blocks = (language: string): string[] =>
   [...section.matchAll(new RegExp(`^\`\`\`${language}\\n(.*?)^\`\`\``, 'gms'))].map(([, text = '']) => text)
 
@@ -46,6 +45,27 @@ test('machine, service and remote call have at most 35 lines, and print what the
   equal([await shell.exit, shell.text], [[0, null], '7\n'])
   await waitUntil(() => client.text.split('\n').length === 3)
   is(client.text, '5 5\n5 7\n')
+})
+
+test('the embedded replica runs on three daemons, and follows its key in the map', async () => {
+  const cwd = temporaryFolder('readme')
+  symlinkSync(join(root, 'node_modules'), join(cwd, 'node_modules'))
+  writeFileSync(join(cwd, 'replica.mts'), /^\/\/ replica.ts\n(.*?)^```/ms.exec(readme)?.[1] ?? '')
+  await using cluster = await CorosyncCluster.start({ nodes: 3 })
+  let text = ''
+  for (const node of cluster.nodes)
+    node
+      .spawn(process.execPath, [...process.execArgv, 'replica.mts'], { cwd })
+      .stdout.on('data', (part) => (text += part))
+  await waitUntil(
+    () => /^6$/m.test(text),
+    () => text,
+  )
+  await cluster.node(2).exec('corosync-cmapctl', ['-s', 'sum.step', 'u32', '1000000'])
+  await waitUntil(
+    () => /^1\d{6}$/m.test(text),
+    () => text,
+  )
 })
 
 test.run()

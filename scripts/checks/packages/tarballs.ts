@@ -1,6 +1,6 @@
 // Builds the packages, and packs them as they would be published.
 
-import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync } from 'node:fs'
+import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { packageFolders, root } from '../../root.ts'
 import { temporaryFolder } from '../../temporary-folder.ts'
@@ -18,6 +18,30 @@ export async function packPackages(workspace: string, folder: string): Promise<v
   const pnpm = ['--yes', '--prefer-offline', packageManager]
   const filters = ['--filter', './packages/*', '--filter', './services/*']
   await run('npx', [...pnpm, '-r', ...filters, 'pack', '--pack-destination', folder], workspace)
+}
+
+/**
+ * Like `packPackages`, for installs without a registry. The packages name each other as optional peers, which no package
+ * manager fetches. Otherwise, whoever registers the scope `@quorate` could supply the code.
+ */
+export async function packUnpublished(folder: string): Promise<void> {
+  const packed = temporaryFolder('packed')
+  await packPackages(root, packed)
+  mkdirSync(folder, { recursive: true })
+  for (const tarball of readdirSync(packed)) {
+    const contents = temporaryFolder('contents')
+    await run('tar', ['-xzf', join(packed, tarball)], contents)
+    const file = join(contents, 'package/package.json')
+    const manifest = JSON.parse(readFileSync(file, 'utf8'))
+    for (const [name, version] of Object.entries(manifest.dependencies ?? {})) {
+      if (!name.startsWith('@quorate/')) continue
+      delete manifest.dependencies[name]
+      manifest.peerDependencies = { ...manifest.peerDependencies, [name]: version }
+      manifest.peerDependenciesMeta = { ...manifest.peerDependenciesMeta, [name]: { optional: true } }
+    }
+    writeFileSync(file, `${JSON.stringify(manifest, null, 2)}\n`)
+    await run('tar', ['-czf', join(folder, tarball), 'package'], contents)
+  }
 }
 
 /**

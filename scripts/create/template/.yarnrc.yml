@@ -1,0 +1,2 @@
+# Only Yarn reads this file. The compiler and the native libraries need real files.
+nodeLinker: node-modules
