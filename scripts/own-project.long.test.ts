@@ -91,7 +91,7 @@ for (const [name, manager] of Object.entries(managers))
     })
     writeFileSync(join(copy, '.npmrc'), `@quorate:registry=${url}\n`)
     const registry = (await shell('npm config get registry')).trim()
-    writeFileSync(join(copy, '.yarnrc'), `registry "${registry}"\n`)
+    appendFileSync(join(copy, '.yarnrc'), `registry "${registry}"\n`)
     const lines = [
       `npmRegistryServer: ${registry}`,
       `npmScopes: { quorate: { npmRegistryServer: "${url}" } }`,
