@@ -307,6 +307,9 @@ importers:
       '@quorate/storage':
         specifier: workspace:*
         version: link:../storage
+      asn1js:
+        specifier: 4.1.0
+        version: 4.1.0
       commander:
         specifier: 14.0.3
         version: 14.0.3

@@ -91,7 +91,8 @@ for (const [name, manager] of Object.entries(managers))
     })
     writeFileSync(join(copy, '.npmrc'), `@quorate:registry=${url}\n`)
     const registry = (await shell('npm config get registry')).trim()
-    appendFileSync(join(copy, '.yarnrc'), `registry "${registry}"\n`)
+    // The shared cache of Yarn 1 would return an earlier tarball with the same name.
+    appendFileSync(join(copy, '.yarnrc'), `registry "${registry}"\ncache-folder "${copy}/.yarn/cache"\n`)
     const lines = [
       `npmRegistryServer: ${registry}`,
       `npmScopes: { quorate: { npmRegistryServer: "${url}" } }`,
