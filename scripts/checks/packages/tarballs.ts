@@ -10,7 +10,7 @@ import { run, tool } from '../../tools.ts'
  * Builds all packages of `workspace`, and writes their tarballs into `folder`. Uses pnpm, because `npm pack` would keep
  * `workspace:*` and ignore `publishConfig.exports`.
  */
-export async function packPackages(workspace: string, folder: string): Promise<void> {
+async function packPackages(workspace: string, folder: string): Promise<void> {
   await run(tool('tsc'), ['-b', 'tsconfig.build.json'], workspace)
   await run(tool('vite'), ['build', 'packages/page'], workspace)
   mkdirSync(folder, { recursive: true })
