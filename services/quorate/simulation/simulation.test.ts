@@ -7,7 +7,7 @@ import { ok } from 'uvu/assert'
 const file = new URL('simulation.ts', import.meta.url)
 
 test('the clients of all services keep their promises under simulated faults', async () => {
-  const { events } = await runSimulation(file, { seed: 2, seeds: 8 })
+  const { events } = await runSimulation(file, { seed: 1, seeds: 8 })
   ok(events['lock held'] && events['run succeeded'], `${Object.keys(events)}`)
 })
 
