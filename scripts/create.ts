@@ -56,7 +56,11 @@ async function fill(folder: string, name: string): Promise<void> {
   await packUnpublished(join(folder, 'vendor'))
   console.error('Installing the dependencies of the project ...')
   const tarballs = readdirSync(join(folder, 'vendor')).map((file) => `./vendor/${file}`)
-  await run('npm', ['install', '--prefer-offline', '--no-audit', '--no-fund', ...tarballs], folder)
+  await run(
+    'npm',
+    ['install', '--include=dev', '--prefer-offline', '--no-audit', '--no-fund', ...tarballs],
+    folder,
+  )
 }
 
 const cli = createCli(
