@@ -2,6 +2,7 @@
 
 import { execSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { readdirSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { connect } from '@quorate/client'
 import { test } from 'uvu'
@@ -91,6 +92,22 @@ test('data that does not fit is moved aside, and the advice brings it back', asy
     execSync(/and run: (.*)/.exec(log)?.[1] as string)
     is((await add(before)).result, 2, edit)
   }
+})
+
+test('edited code that must repeat the log of a killed process leaves a copy of it', async () => {
+  const folder = temporaryFolder('dev')
+  for (const edit of ['none', 'typo']) {
+    await using run = await start([...dev, '--storage', folder], edit)
+    await run.add()
+    run.kill()
+  }
+  const [data = '', copy = ''] = readdirSync(folder)
+    .sort()
+    .map((name) => join(folder, name))
+  rmSync(data, { recursive: true })
+  renameSync(copy, data)
+  await using run = await start([...dev, '--storage', folder])
+  is(await run.add(), 2)
 })
 
 test('a start that fails keeps the data', async () => {

@@ -153,7 +153,7 @@ export class Dispatcher {
     let release: (() => void) | null = null
     try {
       release = reserveCall(backlog, request.peer, estimateInputBytes(request.bodySize), false)
-      return await code(call)
+      return (await call.finish(code(call))) as Awaited<Result>
     } catch (error) {
       throw failures.describe(error, { statuses: instance.version.statuses, progress: call.fail() })
     } finally {

@@ -3,8 +3,8 @@
 // Edited code cannot repeat the log. So a process that stops replaces the log by a snapshot, while it still has the old code.
 // The next process adapts this snapshot to its machine, and gives it to all nodes.
 
-import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
-import { join, resolve } from 'node:path'
+import { cpSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { basename, join, resolve } from 'node:path'
 import { promisify } from 'node:util'
 import { type Machine, QuorateError, type QuorateErrorCode, type Storage } from '@quorate/core'
 import type { Stored } from '@quorate/core/ports'
@@ -55,7 +55,12 @@ export class SavedData {
       await this.#save().catch(({ message }) => this.#log.warn(`The data was not saved: ${message}`))
       throw error
     })
-    return { ...stage, close: () => stage.close().then(() => this.#save()) }
+    const close = async (): Promise<void> => {
+      await stage.close()
+      await this.#save()
+      rmSync(this.#unsavedMark, { force: true })
+    }
+    return { ...stage, close }
   }
 
   async #prepare(): Promise<void> {
@@ -67,6 +72,11 @@ export class SavedData {
         const before = earlier[Number(key)]
         return before === undefined ? [] : [{ version: Number(key), result: how(before, now) }]
       })
+    const isEdited = compare(listEdits).some(({ result }) => result.length > 0)
+    if (isEdited && existsSync(this.#unsavedMark))
+      this.#keepCopy('The last run did not save, so edited code repeats its log')
+    else if (existsSync(file) && !(this.#machine.version in earlier))
+      this.#keepCopy('A new version migrates the data only once')
     try {
       await this.#save(compare(findMisfit).find(({ result }) => result)?.result)
       for (const { version, result } of compare(listEdits)) if (result.length > 0) this.#warn(version, result)
@@ -76,6 +86,22 @@ export class SavedData {
     mkdirSync(this.#folder, { recursive: true })
     writeFileSync(`${file}.new`, JSON.stringify(outlines))
     renameSync(`${file}.new`, file)
+    writeFileSync(this.#unsavedMark, '')
+  }
+
+  /** This file exists from the start of the nodes until their data is saved. */
+  get #unsavedMark(): string {
+    return join(this.#folder, 'unsaved')
+  }
+
+  #nameCopy(): string {
+    return `${this.#folder}.${new Date().toISOString().replaceAll(':', '-')}`
+  }
+
+  #keepCopy(reason: string): void {
+    const copy = this.#nameCopy()
+    cpSync(this.#folder, copy, { recursive: true, filter: (path) => basename(path) !== 'lock' })
+    this.#log.info(`${reason}. A copy of the earlier data is in ${copy}`)
   }
 
   #warn(version: number, edits: readonly string[]): void {
@@ -88,12 +114,12 @@ export class SavedData {
     const reason = error instanceof QuorateError ? misfits[error.code] : undefined
     if (reason === undefined)
       throw new Error(`${error.message}. The saved data is unchanged, in ${this.#folder}`, { cause: error })
-    const aside = `${this.#folder}.${new Date().toISOString().replaceAll(':', '-')}`
+    const aside = this.#nameCopy()
     renameSync(this.#folder, aside)
-    const [from, to] = [aside, this.#folder].map((path) => quote([path]))
+    const [from, to, fresh] = [aside, this.#folder, `${aside}.fresh`].map((path) => quote([path]))
     this.#log.warn(
       `The saved data does not fit the machine: ${reason ?? error.message}. The nodes start afresh, and the data is now in ${aside}. ` +
-        `To get it back, stop the nodes, undo the change, and run: rm -r ${to} && mv ${from} ${to}`,
+        `To get it back, stop the nodes, undo the change, and run: mv ${to} ${fresh} && mv ${from} ${to}`,
     )
   }
 
@@ -116,7 +142,10 @@ export class SavedData {
       const bytes = await carryOver(this.#machine, newest)
       const end = endOf(newest)
       const { group } = newGroup(newest).record
-      for (const [place, storage] of storages.entries()) {
+      // The source comes last. After an interrupted save, it still has the newest log.
+      const source = contents.indexOf(newest)
+      const order = [...storages.entries()].sort(([a], [b]) => Number(a === source) - Number(b === source))
+      for (const [place, storage] of order) {
         const write = promisify(storage.write.bind(storage))
         const { owner, record } = newGroup(newest, { nodeid: nodeids[place], voters: nodeids })
         await write({ chunk: { offset: 0, bytes } })
