@@ -1,4 +1,4 @@
-// What a live value needs no node for. services/quorate/simulation/watch-scenarios.ts tests the rest.
+// Tests of live values that need no node. services/quorate/simulation/watch-scenarios.ts tests the rest.
 
 import { createServer } from 'node:http'
 import { setFlagsFromString } from 'node:v8'

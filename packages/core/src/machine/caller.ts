@@ -8,7 +8,7 @@ export interface Caller {
   readonly name: string
   /** The client's role, such as `client` or `operator`. */
   readonly role: string
-  /** What the service's `authenticate` has returned about a user. Identities of the group have none. */
+  /** Facts that the service's `authenticate` has returned about a user. Identities of the group have none. */
   readonly claims?: Claims
 }
 

@@ -19,7 +19,7 @@ const costMsMin = 0.01
 /** An estimate is the mean of about this many commands. It rises faster than it falls, because leases depend on it. */
 const samplesMax = { rising: 4, falling: 16 }
 
-/** Number of commands that a quiet node or client may have open. Their cost is not known, and all nodes may do so at once. */
+/** Number of commands that a quiet node or client may have open. Their cost is not known, and all nodes may do so concurrently. */
 const firstSize = 4
 
 /** The use of the window is measured once in this many milliseconds. */

@@ -20,7 +20,7 @@ interface Waiter {
   index: number | null
 }
 
-/** What the waits have been compared with. */
+/** The last state with which the waits were compared. */
 interface Seen {
   readonly state: unknown
   readonly index: number

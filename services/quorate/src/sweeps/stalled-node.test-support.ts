@@ -42,9 +42,9 @@ export class StalledNode implements AsyncDisposable {
 
   /** @throws {Error} the node has aborted */
   ask(question: Question): Promise<number> {
-    const answer = receive<number>(this.#child)
+    const response = receive<number>(this.#child)
     this.#child.send(question, () => {})
-    return answer
+    return response
   }
 
   untilIdle(): Promise<void> {

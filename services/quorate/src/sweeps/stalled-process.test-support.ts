@@ -68,7 +68,7 @@ function startWatchdog(): void {
   }, 100)
 }
 
-async function answer(question: Question): Promise<number> {
+async function respond(question: Question): Promise<number> {
   const before = performance.eventLoopUtilization()
   if (question === 'memory') gc?.()
   await sleep(20)
@@ -106,6 +106,6 @@ for (const event of ['connection', 'http2']) {
   await once(server.listen(event === 'http2' ? `${path}-http2` : path), 'listening')
 }
 startWatchdog()
-process.on('message', async (question: Question) => process.send?.(await answer(question)))
+process.on('message', async (question: Question) => process.send?.(await respond(question)))
 process.on('disconnect', () => process.exit())
 process.send?.({ url: await node.listen(0, '127.0.0.1'), path })

@@ -100,7 +100,7 @@ type RpcResult<Response> = Response | (() => Response | Promise<Response>)
  */
 export type StreamItem<Response = object> = Response | (() => Response | null)
 
-/** Who may call a method. An operator's method also needs an identity without prefixes. All others check their names. */
+/** A method's access rule. An operator's method needs an identity without prefixes. All others check their names. */
 export interface RpcRule<Request = never> {
   /** The lowest role; `null` if the method needs no credential. It must then not use `call.identity`. */
   readonly role: Role | null

@@ -34,7 +34,7 @@ export interface RouteHost<M extends Machine = Machine, Context = unknown> {
    */
   run<Result>(reply: FastifyReply, code: (call: Call<M, Context>) => Result): Promise<Awaited<Result>>
   /**
-   * Call this if a long response keeps the current state until it is sent. What later commands replace then counts against
+   * Call this if a long response keeps the current state until it is sent. Data that later commands replace then counts against
    * the node's memory for calls, and the client may be disconnected.
    */
   keepState(reply: FastifyReply): void

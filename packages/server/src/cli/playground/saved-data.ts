@@ -72,14 +72,14 @@ export class SavedData {
         const before = earlier[Number(key)]
         return before === undefined ? [] : [{ version: Number(key), result: how(before, now) }]
       })
-    const isEdited = compare(listEdits).some(({ result }) => result.length > 0)
-    if (isEdited && existsSync(this.#unsavedMark))
+    const edited = compare(listEdits).filter(({ result }) => result.length > 0)
+    if (edited.length > 0 && existsSync(this.#unsavedMark))
       this.#keepCopy('The last run did not save, so edited code repeats its log')
     else if (existsSync(file) && !(this.#machine.version in earlier))
       this.#keepCopy('A new version migrates the data only once')
     try {
       await this.#save(compare(findMisfit).find(({ result }) => result)?.result)
-      for (const { version, result } of compare(listEdits)) if (result.length > 0) this.#warn(version, result)
+      for (const { version, result } of edited) this.#warn(version, result)
     } catch (error) {
       this.#moveAside(error as Error)
     }
