@@ -1,6 +1,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { Rejection } from '../errors.ts'
+import { choiceFrom } from '../seeded-random.test-support.ts'
 import { depthMax } from './data/format.ts'
 import { defineMachine } from './define-machine.ts'
 import { HistoryLog } from './history.ts'
@@ -211,6 +212,8 @@ test('a client id keeps only its last outcome, and its expiry survives a snapsho
       [sequence - 1, sequence - 1],
     )
   }
+  // Until the next digest, `nextTimerMs` may be too early.
+  group.replicated.digest()
   const { nextTimerMs, memory } = group.replicated
   group.restore()
   assert.equal([group.replicated.nextTimerMs, group.replicated.memory], [nextTimerMs, memory])
@@ -219,6 +222,20 @@ test('a client id keeps only its last outcome, and its expiry survives a snapsho
     'KeyReused unapplied',
     100,
   ])
+})
+
+test('the state does not depend on when a replica has taken digests and snapshots', () => {
+  const choose = choiceFrom(85)
+  const [busy, idle] = [new Group(), new Group()]
+  for (let sequence = 1, timeMs = 1000; sequence <= 1000; sequence++, timeMs += choose(2000)) {
+    const options = { client: `${choose(20)}`, notAfterMs: timeMs + choose(20_000) }
+    const sent = [numbered(sequence - choose(2), choose(5) - 2, options)]
+    assert.equal(idle.send(sent, { timeMs }), busy.send(sent, { timeMs }))
+    assert.equal(idle.replicated.memory, busy.replicated.memory)
+    assert.ok((idle.replicated.nextTimerMs ?? 0) <= (busy.replicated.nextTimerMs ?? 0))
+    busy.restore()
+  }
+  assert.equal(idle.replicated.snapshot(), busy.replicated.snapshot())
 })
 
 test('a forgotten rejection does not hide the command before it in its entry', () => {

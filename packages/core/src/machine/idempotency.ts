@@ -11,7 +11,7 @@ import { encodeAll } from './data/encode.ts'
 import { frozenCopy } from './data/frozen-copy.ts'
 import type { MachineLimits } from './define-machine.ts'
 import { type CommandResponse, failedResponse, RejectedResponse } from './responses.ts'
-import { encodeEntry, TableTree } from './tables/table-tree.ts'
+import { copyRow, TableTree } from './tables/table-tree.ts'
 
 /** Makes a command take effect only once, however often it is submitted, and through whichever replicas. */
 export interface Idempotency {
@@ -88,6 +88,9 @@ const sweepDelayMs = 10_000
 /** Each entry drops this many more expired keys than it adds. More would stall the replicas. */
 const sweptPerEntry = 1_000
 
+/** Maximum number of outcomes that wait for the tree. Writing them all takes a few milliseconds. */
+const unwrittenMax = 512
+
 /** `response` has one character for each byte. A Uint8Array would double the memory of a key. */
 type Remembered = readonly [expiresAtMs: number, digest: number, response: string, sequence: number]
 
@@ -117,8 +120,11 @@ export class IdempotencyKeys {
   readonly #tree: TableTree
   /** Messages of the remembered rejections. The fingerprint does not cover them (R13.8). */
   readonly #messages: TableTree
+  /** Outcomes that the tree does not have yet. A client id replaces its outcome many times between two digests (R10.12). */
+  readonly #unwritten = new Map<string, Remembered>()
   readonly #bytesByClient = new Map<string, number>()
   readonly #bytesByPool = { users: 0, others: 0 }
+  /** No key expires earlier. The time is exact while the tree has all outcomes. */
   #firstExpiryMs: number
 
   constructor([keys, messages]: SavedKeys = [new TableTree(), new TableTree()]) {
@@ -128,13 +134,13 @@ export class IdempotencyKeys {
     this.#firstExpiryMs = this.#findFirstExpiry()
   }
 
-  /** Cluster time at which an entry is needed to drop expired keys. */
+  /** Cluster time at which an entry is needed to drop expired keys. Between two digests, it may be too early. */
   get nextMs(): number {
     return this.#firstExpiryMs + sweepDelayMs
   }
 
   get(id: string): Remembered | undefined {
-    return this.#tree.get(id) as Remembered | undefined
+    return this.#unwritten.get(id) ?? (this.#tree.get(id) as Remembered | undefined)
   }
 
   /** Returns the response that a key remembers. */
@@ -167,19 +173,18 @@ export class IdempotencyKeys {
       sequence,
     ]
     if (response instanceof RejectedResponse)
-      this.#messages.set(encodeEntry(id, response.message.slice(0, messageLengthMax)), noUndo)
+      this.#messages.set(copyRow(id, response.message.slice(0, messageLengthMax)), noUndo)
     else this.#messages.delete(id, noUndo)
-    this.#tree.set(encodeEntry(id, remembered), noUndo)
+    this.#unwritten.set(id, remembered)
     this.#count(id, bytesOf(id, remembered) - (earlier === undefined ? 0 : bytesOf(id, earlier)))
-    this.#firstExpiryMs =
-      earlier?.[0] === this.#firstExpiryMs && remembered[0] > earlier[0]
-        ? this.#findFirstExpiry()
-        : Math.min(this.#firstExpiryMs, remembered[0])
+    this.#firstExpiryMs = Math.min(this.#firstExpiryMs, remembered[0])
+    if (this.#unwritten.size > unwrittenMax) this.#write()
     this.sweep(nowMs, 1)
   }
 
   /** Drops up to `most` keys that have expired. */
   sweep(nowMs: number, most: number = sweptPerEntry): void {
+    if (this.#firstExpiryMs < nowMs) this.#write()
     for (let left = most; left > 0 && this.#firstExpiryMs < nowMs; left--) {
       const [id, remembered] = this.#first() as [string, Remembered]
       this.#tree.delete(id, noUndo)
@@ -191,13 +196,21 @@ export class IdempotencyKeys {
 
   /** Returns the keys for a snapshot. Later changes do not affect the result. */
   save(): SavedKeys {
+    this.#write()
     return [this.#tree.snapshot(), this.#messages.snapshot()]
   }
 
   /** Returns a small value that is equal for equal keys. */
   fingerprint(): unknown {
+    this.#write()
     const { size, hash } = this.#tree
     return [size, hash.low, hash.high]
+  }
+
+  #write(): void {
+    for (const [id, remembered] of this.#unwritten) this.#tree.set(copyRow(id, remembered), noUndo)
+    this.#unwritten.clear()
+    this.#firstExpiryMs = this.#findFirstExpiry()
   }
 
   #findFirstExpiry(): number {

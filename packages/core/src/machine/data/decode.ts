@@ -92,8 +92,11 @@ export function checkDepth(depth: number, most: number = depthMax): void {
   if (depth > most) malformed('they nest too deeply')
 }
 
-/** Strings up to this length are joined from characters, which is fast. V8 would keep longer ones in pieces. */
-const shortString = 10
+/** Maximum length of a cached string. Names of commands, properties and clients recur in each command. */
+const cachedLengthMax = 32
+
+/** Recent ASCII strings, by a hash of their bytes. V8 sets a property faster if it has seen this very string as a name. */
+const cachedStrings: string[] = new Array(1024).fill('')
 
 /** Reads scalars, and the beginnings of containers. The returned values share no memory with the bytes. */
 export class Reader {
@@ -208,19 +211,25 @@ export class Reader {
     const length = this.length()
     const start = this.#take(length)
     return (
-      (length <= shortString && encoding === 'utf8' ? this.#shortAscii(start) : undefined) ??
+      (length <= cachedLengthMax && encoding === 'utf8' ? this.#shortAscii(start) : undefined) ??
       this.#bytes.toString(encoding, start, this.#position)
     )
   }
 
   #shortAscii(start: number): string | undefined {
-    let text = ''
-    for (let at = start; at < this.#position; at++) {
-      const code = this.#bytes[at] as number
+    const [bytes, length] = [this.#bytes, this.#position - start]
+    let hash = 0
+    for (let at = 0; at < length; at++) {
+      const code = bytes[start + at] as number
       if (code >= 0x80) return undefined
-      text += String.fromCharCode(code)
+      hash = (Math.imul(hash, 31) + code) | 0
     }
-    return text
+    const slot = hash & (cachedStrings.length - 1)
+    const cached = cachedStrings[slot] as string
+    let isEqual = cached.length === length
+    for (let at = 0; isEqual && at < length; at++) isEqual = cached.charCodeAt(at) === bytes[start + at]
+    if (!isEqual) cachedStrings[slot] = bytes.toString('latin1', start, start + length)
+    return cachedStrings[slot]
   }
 
   #bigint(): bigint {

@@ -139,4 +139,11 @@ test('valueEnd returns unknownEnd for what the decoder refuses', () => {
   assert.is(valueEnd(deep, 0, deep.length, 251), unknownEnd)
 })
 
+test('the cache of short strings changes no result', () => {
+  // More strings than the cache has slots, with equal lengths. The byte 0xe9 is not UTF-8, but is `é` in Latin-1.
+  const strings = Array.from({ length: 5000 }, (_, place) => `${place + 1000}`)
+  assert.equal(decode(encode([strings, strings, 'é'])), [strings, strings, 'é'])
+  assert.is(decode(Uint8Array.of(0x86, 1, 0xe9)), '\ufffd')
+})
+
 test.run()

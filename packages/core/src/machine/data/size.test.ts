@@ -17,6 +17,7 @@ const shapes: Record<string, (id: number) => unknown> = {
   string: (id) => `${id}`.padEnd(1000),
   'wide string': (id) => `€${id}`.padEnd(1000),
   'short wide string': (id) => `€${id}`.padEnd(31),
+  'slice of a long string': (id) => Buffer.alloc(1000, `${id} `).toString().slice(1, 50),
   bytes: () => new Uint8Array(1),
   date: (id) => new Date(id),
   'nested arrays': () => [[[[]]]],

@@ -2,39 +2,46 @@
 // numbers follow V8 with 64 bits. They decide which commands are rejected, so they belong to the format of the state.
 
 /** A reference, and the number that it may point to. So no change of a number makes a state larger. */
-const slotBytes = 16
+export const slotBytes = 16
 
 /** A property without its name and value. It takes nothing if many objects have it, and about 130 bytes if only one has. */
 const propertyBytes = 28
 
 /** An entry of a hash table, besides its key and value. */
-const entryBytes = 32
+export const entryBytes = 32
+
+/** An array, Map, Set or Date without its items. */
+export const collectionBytes = 200
 
 /** V8 needs two bytes for each character of a string that contains one of these. */
 const wideCharacter = /[\u0100-\uffff]/
 
-/** Shorter strings are not searched for wide characters. */
+/** Shorter strings count with one byte for each character, so that they need not be searched for wide ones. */
 const searchedLengthMin = 32
+
+export const stringBytes = (length: number, isWide: boolean): number =>
+  2 * slotBytes + length * (isWide && length >= searchedLengthMin ? 2 : 1)
+
+/** A row of a table, besides its key and value. */
+export const rowBytes = 16
 
 type Properties = Readonly<Record<string, unknown>>
 
 /** Returns the estimated bytes of a value that a state can contain. The entries of tables do not count. */
 export function estimateBytes(value: unknown): number {
-  if (typeof value === 'string') {
-    const isWide = value.length >= searchedLengthMin && wideCharacter.test(value)
-    return 2 * slotBytes + value.length * (isWide ? 2 : 1)
-  }
+  if (typeof value === 'string')
+    return stringBytes(value.length, value.length >= searchedLengthMin && wideCharacter.test(value))
   if (typeof value === 'bigint') return slotBytes * (2 + Math.floor(value.toString(16).length / 32))
   return typeof value === 'object' && value !== null ? objectBytes(value) : slotBytes
 }
 
 /** Returns the bytes that a row of a table adds to the size of the state, without its entries in indexes. */
 export const estimateRowBytes = (key: string, value: unknown): number =>
-  16 + estimateBytes(key) + estimateBytes(value)
+  rowBytes + estimateBytes(key) + estimateBytes(value)
 
 function objectBytes(value: object): number {
   if (ArrayBuffer.isView(value)) return 250 + value.byteLength
-  let bytes = 200
+  let bytes = collectionBytes
   if (Array.isArray(value)) for (const item of value) bytes += estimateBytes(item)
   else if (value instanceof Set) for (const item of value) bytes += entryBytes + estimateBytes(item)
   else if (value instanceof Map) for (const [key, item] of value) bytes += pairBytes(key, item)
@@ -50,7 +57,7 @@ const pairBytes = (key: unknown, value: unknown): number =>
   entryBytes + estimateBytes(key) + estimateBytes(value)
 
 /** Returns the bytes of an object without its values. */
-function shapeBytes(keys: readonly string[]): number {
+export function shapeBytes(keys: readonly string[]): number {
   // Objects with that many properties are dictionaries, which share no names.
   let bytes = keys.length > 32 ? 2 * entryBytes * keys.length : 80
   let indexMax = -1

@@ -16,7 +16,7 @@ import { commands, errorOf, startedState } from '../machine.test-support.ts'
 import { ReplicatedState } from '../replicated-state.ts'
 import { acts, BoxOffice, seat } from './box-office.test-support.ts'
 import { internalsOf, Table } from './table.ts'
-import { encodeEntry, TableTree } from './table-tree.ts'
+import { copyRow, TableTree } from './table-tree.ts'
 
 const test = suite('tables in snapshots')
 
@@ -36,7 +36,7 @@ function decoded(bytes: Uint8Array, chunkBytes = bytes.length): TableTree {
 }
 
 /** An encoded table: its kind, the count, the two halves of the hash, and then alternating keys and values. */
-const golden = '900384aeaabe748492080ca484c400000086000086026131028604f09f988002'
+const golden = '90038419096ac88453e4e50684c400000086000086026131028604f09f988002'
 /** A snapshot of a state without tables. */
 const tableless =
   '8b06860d71756f726174652d73746174650f86036f6c64018c12860269648c02860672616e646f6d01860a67656e65726174696f' +
@@ -139,7 +139,7 @@ test('a chunk reads only as much of a table as it needs', () => {
     }
   }
   const table = new Counted()
-  for (let at = 1000; at < 9999; at++) table.set(encodeEntry(`k${at}`, 'x'.repeat(91)), unlogged)
+  for (let at = 1000; at < 9999; at++) table.set(copyRow(`k${at}`, 'x'.repeat(91)), unlogged)
   const encoder = new ChunkEncoder(table)
   assert.is(read, 0)
   encoder.next(1000)
@@ -178,10 +178,10 @@ test('a restored table can be read, saved and changed in any order', () => {
     assert.is(again.snapshot().get('k1003'), value)
     assert.is(hex(encoded(again)), bytes, 'after one value was read')
     const log: (() => void)[] = []
-    again.set(encodeEntry('k1004', 'other'), { note: (undo) => void log.push(undo) })
+    again.set(copyRow('k1004', 'other'), { note: (undo) => void log.push(undo) })
     log[0]?.()
-    again.set(encodeEntry('k1005', large(6)), unlogged)
-    again.set(encodeEntry('k1005', large(5)), unlogged)
+    again.set(copyRow('k1005', large(6)), unlogged)
+    again.set(copyRow('k1005', large(5)), unlogged)
     assert.equal([again.hash], [table.hash])
     assert.equal([...again.pairs()], [...table.pairs()])
     assert.is(hex(encoded(again)), bytes, 'after all values were read')
@@ -332,7 +332,7 @@ test('after many changes, the hash equals that of a new table with the same entr
   office.act(({ seats }) => seats.delete('b'))
   const { tree: live } = internalsOf(office.seats)
   const rebuilt = new TableTree()
-  for (const [key, value] of live.pairs()) rebuilt.set(encodeEntry(key, value), unlogged)
+  for (const [key, value] of live.pairs()) rebuilt.set(copyRow(key, value), unlogged)
   assert.equal([rebuilt.hash], [live.hash])
 })
 

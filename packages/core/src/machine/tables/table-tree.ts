@@ -3,12 +3,10 @@
 // Taking a snapshot is fast for any number of entries: the snapshot shares the nodes of the tree, and the first change
 // to a shared node copies it. Values of a restored snapshot stay encoded until they are read.
 
-import { freeze } from 'immer'
-import { mix } from '../../digest.ts'
-import { Reader, read } from '../data/decode.ts'
-import { encode, encodeAll } from '../data/encode.ts'
+import { encode } from '../data/encode.ts'
 import { PackedValue } from '../data/frozen-copy.ts'
-import { estimateRowBytes } from '../data/size.ts'
+import { rowBytes } from '../data/size.ts'
+import { Walk } from '../data/walk.ts'
 import { BTree, countBelow, diffTrees } from '../sorted-tree.ts'
 import {
   emptyIndexes,
@@ -107,20 +105,14 @@ export class TableTree {
     return typeof key === 'string' ? unstored(this.#tree.get(key)) : undefined
   }
 
-  /**
-   * Stores an entry that `encodeEntry` returned. If an index function throws, nothing changes. The key is decoded from
-   * the entry. A key that the caller passed could be a slice of a longer text, and keep all of that text in memory.
-   */
-  set(entry: Uint8Array, log: ChangeLog): void {
-    const reader = new Reader(entry)
-    const key = read(reader) as string
-    const value = freeze(read(reader), true)
+  /** Stores a row that `copyRow` returned. If an index function throws, nothing changes. */
+  set({ key, value, walk }: Row, log: ChangeLog): void {
     const stored = this.#tree.get(key)
     const move = this.#moveOf(key, stored, toStored(value))
     this.#noteEntry(log, key, stored, move)
     if (stored !== undefined) this.#subtract(key, unstored(stored))
-    this.hash.add(entry)
-    const bytes = estimateRowBytes(key, value)
+    this.hash.add(walk)
+    const bytes = rowBytes + walk.bytes
     this.#entryBytes += bytes
     this.#writtenBytes += bytes + nodeBytes
     this.#put(key, value)
@@ -256,8 +248,11 @@ export class TableTree {
   }
 
   #subtract(key: string, value: unknown): void {
-    this.hash.remove(encodeEntry(key, value))
-    this.#entryBytes -= estimateRowBytes(key, value)
+    const walk = new Walk(false)
+    walk.visit(key)
+    walk.visit(value)
+    this.hash.remove(walk)
+    this.#entryBytes -= rowBytes + walk.bytes
   }
 
   #copy(indexes: TableIndexes | null, isSnapshot = false): TableTree {
@@ -304,8 +299,18 @@ export class TableTree {
   }
 }
 
+/** A frozen copy of a key and a value, and the walk that has hashed and measured them. */
+export interface Row {
+  readonly key: string
+  readonly value: unknown
+  readonly walk: Walk
+}
+
 /** @throws {QuorateError} `Unserializable`: the message says what in the value cannot be stored */
-export const encodeEntry = (key: string, value: unknown): Uint8Array => encodeAll([key, value])
+export function copyRow(key: string, value: unknown): Row {
+  const walk = new Walk(true)
+  return { key: walk.visit(key), value: walk.visit(value), walk }
+}
 
 const toStored = (value: unknown): unknown => (value === undefined ? storedUndefined : value)
 
@@ -342,47 +347,13 @@ export class EntryHash {
     this.high = high
   }
 
-  add(entry: Uint8Array): void {
-    hashEntry(entry)
-    this.low = (this.low + lowResult) | 0
-    this.high = (this.high + highResult) | 0
+  add({ low, high }: Walk): void {
+    this.low = (this.low + low) | 0
+    this.high = (this.high + high) | 0
   }
 
-  remove(entry: Uint8Array): void {
-    hashEntry(entry)
-    this.low = (this.low - lowResult) | 0
-    this.high = (this.high - highResult) | 0
+  remove({ low, high }: Walk): void {
+    this.low = (this.low - low) | 0
+    this.high = (this.high - high) | 0
   }
-}
-
-// The result of `hashEntry`. Module variables cost less than an object for each call.
-let lowResult = 0
-let highResult = 0
-
-function hashEntry(bytes: Uint8Array): void {
-  lowResult = 0x9e3779b9
-  highResult = 0x85ebca6b
-  addWord(bytes.length)
-  const whole = bytes.length & ~3
-  for (let at = 0; at < whole; at += 4)
-    addWord(
-      byte(bytes, at) |
-        (byte(bytes, at + 1) << 8) |
-        (byte(bytes, at + 2) << 16) |
-        (byte(bytes, at + 3) << 24),
-    )
-  for (let at = whole; at < bytes.length; at++) addWord(byte(bytes, at))
-  // This step is a bijection of both halves together. After it, each bit depends on both halves.
-  highResult = mix(highResult ^ lowResult)
-  lowResult = mix((lowResult + highResult) | 0)
-}
-
-const byte = (bytes: Uint8Array, at: number): number => bytes[at] as number
-
-/** Mixes a word into each half by a bijection. So if two entries differ in one word, both halves differ. */
-function addWord(word: number): void {
-  lowResult = Math.imul(lowResult ^ word, 0x9e3779b1)
-  highResult = Math.imul(highResult ^ word, 0x5f356495)
-  lowResult ^= lowResult >>> 15
-  highResult ^= highResult >>> 13
 }

@@ -20,7 +20,7 @@ import {
   type IndexKey,
   isIndexKey,
 } from './table-indexes.ts'
-import { type Bounds, type ChangeLog, encodeEntry, type Pair, TableTree } from './table-tree.ts'
+import { type Bounds, type ChangeLog, copyRow, type Pair, type Row, TableTree } from './table-tree.ts'
 
 const immer = createImmer({ autoFreeze: false })
 
@@ -191,7 +191,7 @@ export class Table<in out Value, Keys extends TableIndexKeys<Keys> = Record<neve
   set(key: string, value: Immutable<Value>): this {
     this.#owner.assertWritable()
     this.#checkKey(key)
-    this.#tree.set(this.#encode(key, value), this.#owner)
+    this.#tree.set(this.#copy(key, value), this.#owner)
     return this
   }
 
@@ -412,9 +412,9 @@ export class Table<in out Value, Keys extends TableIndexKeys<Keys> = Record<neve
     return value as Immutable<Value>
   }
 
-  #encode(key: string, value: unknown): Uint8Array {
+  #copy(key: string, value: unknown): Row {
     try {
-      return encodeEntry(key, value)
+      return copyRow(key, value)
     } catch (cause) {
       const what = `${this.#owner.path}['${key}']`
       throw new QuorateError('Unserializable', `${what}: ${messageOf(cause)}`, { cause })

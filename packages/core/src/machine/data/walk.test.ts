@@ -1,0 +1,85 @@
+import { runInNewContext } from 'node:vm'
+import { test } from 'uvu'
+import { equal, is, ok, throws } from 'uvu/assert'
+import { choiceFrom } from '../../seeded-random.test-support.ts'
+import { decode } from './decode.ts'
+import { encode } from './encode.ts'
+import { depthMax } from './format.ts'
+import { estimateBytes } from './size.ts'
+import { nested, randomValue, refused, values } from './values.test-support.ts'
+import { Walk } from './walk.ts'
+
+function walk(value: unknown, copies = true) {
+  const walk = new Walk(copies)
+  return { copy: walk.visit(value), hash: `${walk.high} ${walk.low}`, bytes: walk.bytes }
+}
+
+const choose = choiceFrom(85)
+const samples = [
+  ...values,
+  ...[
+    '中'.repeat(31),
+    '中'.repeat(32),
+    `${'a'.repeat(41)}中`,
+    `${'a'.repeat(40)}中`,
+    'a\0',
+    [[], []],
+    [[[]]],
+  ],
+  ...[new Date(Number.NaN), Buffer.from('seven b'), nested(depthMax)],
+  runInNewContext('({ map: new Map([[1, new Set([new Date(1)])]]), bytes: new Uint8Array(5), list: [{}] })'),
+  ...Array.from({ length: 2000 }, () => randomValue(choose, 3)),
+]
+
+/** Yields a value and all objects within it. */
+function* objectsIn(value: unknown): Iterable<object> {
+  if (typeof value !== 'object' || value === null) return
+  yield value
+  const items = value instanceof Map ? [...value].flat() : value instanceof Set ? value : Object.values(value)
+  for (const item of items) yield* objectsIn(item)
+}
+
+test('a copy has the same bytes, is frozen, and shares no object with the value', () => {
+  for (const value of samples) {
+    const { copy } = walk(value)
+    ok(Buffer.from(encode(copy)).equals(encode(value)))
+    const given = new Set(objectsIn(value))
+    for (const object of objectsIn(copy)) {
+      ok(!given.has(object))
+      ok(Object.isFrozen(object) || object instanceof Date || object.constructor === Uint8Array)
+      if (object instanceof Map || object instanceof Set) throws(() => object.clear())
+    }
+  }
+})
+
+test('a value keeps its hash and its size in a copy and in a snapshot', () => {
+  for (const value of samples) {
+    const { copy, hash, bytes } = walk(value)
+    is(bytes, estimateBytes(copy))
+    for (const same of [copy, decode(encode(value))]) {
+      const again = walk(same, false)
+      equal([again.hash, again.bytes], [hash, bytes])
+    }
+  }
+})
+
+test('values with different bytes have different hashes', () => {
+  const encodings = new Set(samples.map((value) => Buffer.from(encode(value)).toString('latin1')))
+  is(new Set(samples.map((value) => walk(value).hash)).size, encodings.size)
+})
+
+test('all bit patterns of NaN have one hash', () => {
+  const [other] = new Float64Array(new Uint32Array([1, 0x7ff80001]).buffer)
+  is(walk(other).hash, walk(Number.NaN).hash)
+})
+
+test('the hash is the same on every version of Node.js', () => {
+  is(walk(values).hash, '-911730466 2049045649')
+})
+
+test("a value that cannot be encoded is rejected with the encoder's message", () => {
+  for (const [value, message] of [...refused, [nested(depthMax + 1), /nested deeper/] as const])
+    throws(() => walk(value), message)
+})
+
+test.run()
