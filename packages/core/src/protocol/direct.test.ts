@@ -43,6 +43,17 @@ test('a read asks as few voters as a commit needs, and nothing enters the ring',
   assert.equal(asks, ['3 > 1: ask', '4 > 1: ask', '4 > 2: ask'])
 })
 
+test('a read asks the origin of the last entry last', () => {
+  const ensemble = connected(undefined, [1, 2, 3, 4])
+  ensemble.submit(1, 'new')
+  ensemble.deliver()
+  ensemble.takeTranscript()
+  for (const id of [3, 4]) read(ensemble, id, id)
+  ensemble.deliverDirect()
+  const asks = ensemble.takeTranscript().filter((line) => !line.endsWith('index'))
+  assert.equal(asks, ['3 > 2: ask', '4 > 2: ask', '4 > 3: ask'])
+})
+
 for (const [fault, ackers, title] of [
   ['index-is-commit', [1, 2], 'a voter responds with what it has acked, although it has not seen the commit'],
   ['read-before-index', [1, 2], 'a read waits until the highest index of the responses is committed'],
@@ -152,7 +163,7 @@ test('if the channel delivers nothing, only the first read waits for the timeout
 test('a read that waits for slow disks is served by the ring', () => {
   const ensemble = connected()
   for (const id of [2, 3]) ensemble.actor(id).slow = true
-  ensemble.submit(1, 'uncommitted')
+  ensemble.submit(2, 'uncommitted')
   ensemble.deliver()
   read(ensemble, 3, 7)
   ensemble.deliverDirect()

@@ -94,7 +94,14 @@ function enoughVoters(
   isUsable: (state: State, voter: Process) => boolean,
 ): Participant[] | null {
   const own = participantOf(installed, state.self)?.role === 'voter' ? state.self.nodeid : null
-  const usable = otherVoters(state, installed).filter((voter) => isUsable(state, voter))
+  // The origin of the last entry is probably busy with the next commands, and would respond late.
+  const { log } = state
+  const last = log.last > log.start ? log.entry(log.last).body : null
+  const isOrigin = ({ incarnation }: Process): number =>
+    Number(last?.type === 'commands' && last.origin === incarnation)
+  const usable = otherVoters(state, installed)
+    .filter((voter) => isUsable(state, voter))
+    .sort((a, b) => isOrigin(a) - isOrigin(b))
   const chosen: Participant[] = []
   const has = (nodeid: number): boolean => nodeid === own || chosen.some((voter) => voter.nodeid === nodeid)
   while (!isEnough(installed.install, has)) {
