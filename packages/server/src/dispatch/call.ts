@@ -249,10 +249,9 @@ export class CommandCall extends ReadCall implements Call {
     // The code of the operation may fail without awaiting this command.
     this.progress = 'in-doubt'
     try {
-      const result = await this.#window.run(this.#sender, (onApplied) => {
-        const commands = this.node.submitWith({ idempotency, caller: this.caller, isParsed: true, onApplied })
-        return Reflect.get(commands, name)(input)
-      })
+      const result = await this.#window.run(this.#sender, (onApplied) =>
+        this.node.submitCommand(name, input, { idempotency, caller: this.caller, isParsed: true, onApplied }),
+      )
       this.progress = 'applied'
       return result
     } catch (error) {

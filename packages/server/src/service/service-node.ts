@@ -36,7 +36,7 @@ export interface NodeHost {
   readonly log: Log
   readonly scheduler: FairScheduler
   readonly majority: { check(): void }
-  readonly load: { timed<All extends object>(commands: All): All }
+  readonly load: { time<Result>(submit: () => Promise<Result>): Promise<Result> }
   readonly problems: { add(find: FindProblems, options: ProblemOptions): void }
   readonly timeline: { record(event: NewEvent): void }
   readonly settings: NodeSettings & {
@@ -184,23 +184,26 @@ export class ServiceNode<M extends Machine = Machine> {
    *
    * @throws {QuorateError} `NoQuorum`: this node has had no majority for longer than `limits.deadlineMs`
    */
-  get submit(): Commands<M> {
-    return this.submitWith({})
-  }
+  readonly submit = new Proxy(
+    {},
+    {
+      get: (_, name) =>
+        Reflect.get(this.replica.submit, name) &&
+        ((input: unknown) => this.submitCommand(name as string, input)),
+    },
+  ) as Commands<M>
 
   /** Like `submit`, with these options of `Replica.with`. In an operation, use `call.submit` instead. */
-  submitWith({
-    idempotency,
-    caller,
-    isParsed,
-    onApplied,
-  }: Omit<SubmitOptions, keyof CallOptions>): Commands<M> {
+  submitCommand(
+    name: string,
+    input: unknown,
+    { idempotency, caller, isParsed, onApplied }: Omit<SubmitOptions, keyof CallOptions> = {},
+  ): Promise<unknown> {
     const { majority, load } = this.#host
     majority.check()
-    return load.timed(
-      this.replica.with({ deadlineMs: this.limits.deadlineMs, idempotency, caller, isParsed, onApplied })
-        .submit,
-    )
+    const { deadlineMs } = this.limits
+    const { submit } = this.replica.with({ deadlineMs, idempotency, caller, isParsed, onApplied })
+    return load.time(() => Reflect.get(submit as object, name)(input))
   }
 
   /**

@@ -136,7 +136,7 @@ export const toAuditRule = ({ audit }: RpcRule, role: Role | null): AuditRule | 
 
 /** The gRPC interface of a service. */
 export interface RpcInterface {
-  readonly node: Pick<ServiceNode, 'submitWith'>
+  readonly node: Pick<ServiceNode, 'submitCommand'>
   /**
    * @param path such as `/etcdserverpb.KV/Put`
    * @throws {RpcError} there is no such method, or this node cannot serve a call with this metadata now
@@ -243,7 +243,7 @@ export class OpenCall implements RpcCall, Sender {
     const sender =
       this.#signal === null ? this : { identity: this.identity, isClosed: false, onClose: () => () => {} }
     return this.#calls.options.window.run(sender, (onApplied) =>
-      Reflect.get(node.submitWith({ caller: callerOf(this.identity), onApplied }), name)(input),
+      node.submitCommand(name, input, { caller: callerOf(this.identity), onApplied }),
     )
   }
 

@@ -17,14 +17,7 @@ test('a sample counts the commands since the previous sample, and is 0 if the re
 
 test('latencies include commands that fail, and are shown for some seconds', async () => {
   const load = new Load(0)
-  const timed = load.timed({
-    add: async (by: number) => by,
-    fail: () => Promise.reject(new Error('refused')),
-  })
-  const { add, fail } = timed
-  // If `timed` had a function named `then`, `await` would take it for a promise.
-  is(Reflect.get(timed, 'then'), undefined)
-  is(await add(2), 2)
+  is(await load.time(async () => 2), 2)
   load.sample(0)
   const { p50 = 0, p99 = 0 } = load.latencyMs ?? {}
   ok(p50 > 0 && p99 >= p50)
@@ -32,7 +25,10 @@ test('latencies include commands that fail, and are shown for some seconds', asy
   equal([load.samples[1]?.p50, load.latencyMs], [null, { p50, p99 }])
   for (let count = 0; count < 10; count++) load.sample(0)
   is(load.latencyMs, null)
-  is(await fail().catch(({ message }: Error) => message), 'refused')
+  is(
+    await load.time(() => Promise.reject(new Error('refused'))).catch(({ message }: Error) => message),
+    'refused',
+  )
   load.sample(0)
   ok(load.latencyMs !== null)
 })

@@ -26,21 +26,14 @@ export class Load {
     return null
   }
 
-  /** Returns the same commands, and measures how long each takes. */
-  timed<Commands extends object>(commands: Commands): Commands {
-    const get = (_: Commands, name: string): unknown => {
-      const submit = Reflect.get(commands, name)
-      if (typeof submit !== 'function') return submit
-      return async (input: unknown) => {
-        const startMs = performance.now()
-        try {
-          return await submit(input)
-        } finally {
-          this.#latencies.record(Math.max(1, Math.round(1000 * (performance.now() - startMs))))
-        }
-      }
+  /** Measures how long a command takes. */
+  async time<Result>(submit: () => Promise<Result>): Promise<Result> {
+    const startMs = performance.now()
+    try {
+      return await submit()
+    } finally {
+      this.#latencies.record(Math.max(1, Math.round(1000 * (performance.now() - startMs))))
     }
-    return new Proxy(commands, { get } as ProxyHandler<Commands>)
   }
 
   /** Ends a sample, which should last about a second. */
