@@ -68,6 +68,10 @@ export const storeWorkloads: Workloads = {
     ...workload("a single read during puts, at etcd's follower, ms", 'readFollower', 1, interfaces),
     backgroundPuts: 'mixed_1_puts_per_s',
   },
+  mixed_origin_ms: {
+    ...workload('a single read during puts, at the node that takes them, ms', 'read', 1, interfaces),
+    backgroundPuts: 'mixed_origin_puts_per_s',
+  },
   mixed_64_per_s: {
     ...workload('reads/s during puts, 64 in flight', 'read', 64, interfaces),
     backgroundPuts: 'mixed_64_puts_per_s',
@@ -75,6 +79,7 @@ export const storeWorkloads: Workloads = {
   range_ms: workload('a range of 1,000 keys, ms', 'range', 1, interfaces),
   write_64_per_s: { ...workload('puts/s, 64 in flight', 'write', 64, stores), cpu: 'write_64_cpu_us' },
   write_256_per_s: workload('puts/s, 256 in flight', 'write', 256, stores),
+  write_keys_per_s: workload('puts/s over 20,000 keys, 64 in flight', 'writeKeys', 64, interfaces),
   write_1_ms: workload('a single put, ms', 'write', 1, stores),
   lock_hand_overs_per_s: workload('hand-overs/s of one lock among 16', 'handOvers', 16, pair),
   lock_tuned_per_s: workload('hand-overs/s, against a tuned Mutex of etcd', 'tunedHandOvers', 16, pair),
@@ -108,5 +113,6 @@ export const allResults: Readonly<Record<string, string>> = {
   write_64_cpu_us: 'CPU time of all servers for a put, 64 in flight, µs',
   read_64_cpu_us: 'the same for a read, µs',
   mixed_1_puts_per_s: 'puts/s beside the single reads, of 1,000 offered',
+  mixed_origin_puts_per_s: 'the same beside the reads at the node that takes them',
   mixed_64_puts_per_s: 'the same beside 64 reads in flight',
 }

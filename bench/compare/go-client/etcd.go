@@ -20,7 +20,7 @@ import (
 )
 
 // As in support/clients/loads.ts.
-const loadedKey, rangePrefix, rangeKeys = "key", "small000", 1000
+const loadedKey, rangePrefix, rangeKeys, spreadKeys = "key", "small000", 1000, 20000
 
 var loadedValue = strings.Repeat("x", 100)
 
@@ -61,6 +61,7 @@ func etcdCommands(endpoints []string) commands {
 	read := func(client *clientv3.Client) { readKeys(client, 1, loadedKey) }
 	return commands{
 		"write":          at(0, func(c *clientv3.Client) { must(c.Put(ctx, loadedKey, loadedValue)) }),
+		"writeKeys":      at(0, func(c *clientv3.Client) { must(c.Put(ctx, randomKey(), loadedValue)) }),
 		"read":           at(0, read),
 		"readFollower":   at(1, read),
 		"range":          at(0, func(c *clientv3.Client) { readKeys(c, rangeKeys, rangePrefix, clientv3.WithPrefix()) }),
@@ -82,6 +83,8 @@ func etcdCommands(endpoints []string) commands {
 		"countWrong": func(load) any { return countWrong(etcdBank{afterLeader(0)}) },
 	}
 }
+
+func randomKey() string { return fmt.Sprintf("small%06d", rand.Intn(spreadKeys)) }
 
 func readKeys(client *clientv3.Client, count int, key string, options ...clientv3.OpOption) {
 	if found := len(must(client.Get(ctx, key, options...)).Kvs); found != count {

@@ -7,7 +7,7 @@ import { eventually } from '../eventually.ts'
 import { type Commands, serveCommands } from '../line-program.ts'
 import type { StoreClient, System } from './client.ts'
 import { etcdClients } from './etcd.ts'
-import { fill, loadedKey, loadedValue, putKeys, untilRecovered, untilUpToDate } from './loads.ts'
+import { fill, loadedKey, loadedValue, putKeys, randomKey, untilRecovered, untilUpToDate } from './loads.ts'
 import { quorateClients } from './quorate.ts'
 import { zookeeperClients } from './zookeeper.ts'
 
@@ -40,6 +40,8 @@ const commands: Commands = {
   leader: () => addresses.indexOf(leader) + 1,
   write: (inFlight = 1, milliseconds = 1000, perSecond = Number.POSITIVE_INFINITY) =>
     measureCalls(write, inFlight, milliseconds, perSecond),
+  writeKeys: (inFlight = 1, milliseconds = 1000) =>
+    measureCalls(() => store().put(randomKey(), loadedValue), inFlight, milliseconds),
   read: (inFlight = 1, milliseconds = 1000) =>
     measureCalls(() => store().get(loadedKey), inFlight, milliseconds),
   readFollower: (inFlight = 1, milliseconds = 1000) =>

@@ -11,6 +11,8 @@ export const loadedValue: string = 'x'.repeat(100)
 /** The first keys of `putKeys` have this prefix. */
 export const rangePrefix = 'small000'
 export const rangeKeys = 1000
+/** Puts over many keys choose among this many of the keys of `putKeys`. */
+const spreadKeys = 20_000
 /** Value size for `fill`. Our store's limit is slightly higher. */
 const filledBytes = 62_500
 const fillsInFlight = 8
@@ -18,12 +20,16 @@ const probeIntervalMs = 5
 /** Later probes follow at this share of the time so far. Otherwise, unanswered ones would swamp a slow system. */
 const probeIntervalRatio = 0.005
 
+const smallKey = (number: number): string => `small${String(number).padStart(6, '0')}`
+
+export const randomKey = (): string => smallKey(Math.floor(Math.random() * spreadKeys))
+
 /** Puts this many keys with small values, 64 at a time. */
 export async function putKeys(client: StoreClient, count: number): Promise<void> {
   let left = count
   await inParallel(64, async () => {
     if (left <= 0) return false
-    await client.put(`small${String(--left).padStart(6, '0')}`, loadedValue)
+    await client.put(smallKey(--left), loadedValue)
     return true
   })
 }
