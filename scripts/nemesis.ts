@@ -46,6 +46,7 @@ Exit code 0 means:
   store      The history is linearizable, and each watch has reported exactly the changes of its keys.
   all        All of this for locks, jobs and store concurrently, and each backup is true. In a run of at least
              40 minutes, the heap of node 1 grows by less than 0.1 MB a minute after the first 30.
+             Compiled code does not count.
 For locks and jobs, it also means that no single fault has ended work on another host.
 Otherwise the exit code is 1, and history and logs are kept. Needs root and Corosync.`
 

@@ -1,10 +1,13 @@
 // Reports the memory and the open files of one `quorate serve` process, which loads this module before the program.
 
 import { readdirSync } from 'node:fs'
+import { getHeapCodeStatistics } from 'node:v8'
 import { isMainThread } from 'node:worker_threads'
 import { type MemoryUse, memoryUseAfterGc } from '../../../bench/support/replicas/memory-use.ts'
 
 export interface Report extends MemoryUse {
+  /** The part of `heap` that holds compiled code, in bytes. It grows for hours, as V8 optimizes rarer functions. */
+  readonly code: number
   readonly files: number
   readonly pid: number
 }
@@ -20,8 +23,11 @@ export const parseReport = (line: string): Report | undefined =>
   line.startsWith(mark) ? JSON.parse(line.slice(mark.length)) : undefined
 
 function report(): void {
+  const memory = memoryUseAfterGc()
+  const { code_and_metadata_size, bytecode_and_metadata_size } = getHeapCodeStatistics()
   const found: Report = {
-    ...memoryUseAfterGc(),
+    ...memory,
+    code: code_and_metadata_size + bytecode_and_metadata_size,
     files: readdirSync('/proc/self/fd').length,
     pid: process.pid,
   }

@@ -2,12 +2,17 @@ import { test } from 'uvu'
 import { equal } from 'uvu/assert'
 import { Resources, steadyNode } from './resources.ts'
 
-/** Returns whether the goal is judged, and whether it is missed. The heap of another node always grows fast. */
+/** Returns whether the goal is judged, and whether it is missed. The code, and the heap of another node, always grow fast. */
 function judge(minutes: number, heapMbAt: (minute: number) => number): [boolean, boolean] {
   const resources = new Resources()
   for (let minute = 0; minute <= minutes; minute += 0.25) {
     const add = (node: number, heapMb: number): void =>
-      resources.add(minute * 60_000, node, { heap: heapMb * 1e6, resident: 0, files: 0, pid: node }, 0)
+      resources.add(
+        minute * 60_000,
+        node,
+        { heap: (heapMb + minute) * 1e6, code: minute * 1e6, resident: 0, files: 0, pid: node },
+        0,
+      )
     // The heap also rises and falls with each round.
     add(steadyNode, heapMbAt(minute) + (minute % 3))
     add(steadyNode + 1, minute)
@@ -40,7 +45,7 @@ test('growth in the first 30 minutes does not count', () => {
 test('the goal is missed if the steady node falls silent, or is restarted', () => {
   const resources = new Resources()
   const add = (minute: number, pid: number): void =>
-    resources.add(minute * 60_000, steadyNode, { heap: 0, resident: 0, files: 0, pid }, 0)
+    resources.add(minute * 60_000, steadyNode, { heap: 0, code: 0, resident: 0, files: 0, pid }, 0)
   const isMissed = (minute: number): boolean => resources.judge(minute * 60_000).isViolation
   add(10, 1)
   equal([isMissed(11), isMissed(120)], [false, true])

@@ -6,7 +6,8 @@ import { slopePerMinute } from '../../../bench/memory/series.ts'
 import type { Report } from './probe.ts'
 
 const titles = {
-  heapMb: 'heap after a full collection, MB',
+  heapMb: 'heap without code, after a full collection, MB',
+  codeMb: 'compiled code, MB',
   residentMb: 'resident memory, MB',
   files: 'open files',
   diskMb: 'disk use, MB',
@@ -31,13 +32,14 @@ export class Resources {
   readonly samples: Sample[] = []
   readonly #steadyPids = new Set<number>()
 
-  add(atMs: number, node: number, { heap, resident, files, pid }: Report, diskBytes: number): void {
+  add(atMs: number, node: number, { heap, code, resident, files, pid }: Report, diskBytes: number): void {
     if (node === steadyNode) this.#steadyPids.add(pid)
     const minute = Math.round(atMs / 600) / 100
     this.samples.push({
       minute,
       node,
-      heapMb: inMb(heap),
+      heapMb: inMb(heap - code),
+      codeMb: inMb(code),
       residentMb: inMb(resident),
       files,
       diskMb: inMb(diskBytes),
@@ -48,11 +50,11 @@ export class Resources {
   get latest(): string {
     const last = this.samples.findLast(({ node }) => node === steadyNode)
     if (last === undefined) return 'no sample yet'
-    const { heapMb, residentMb, files, diskMb } = last
-    return `heap ${heapMb.toFixed(1)} MB, resident ${residentMb.toFixed(0)} MB, ${files} files, disk ${diskMb.toFixed(1)} MB`
+    const { heapMb, codeMb, residentMb, files, diskMb } = last
+    return `heap ${heapMb.toFixed(1)} MB, code ${codeMb.toFixed(1)} MB, resident ${residentMb.toFixed(0)} MB, ${files} files, disk ${diskMb.toFixed(1)} MB`
   }
 
-  /** Growth of the steady node's heap after `warmMinutes`; `null` if the run was too short to say. */
+  /** Growth of the steady node's heap without code after `warmMinutes`; `null` if the run was too short to say. */
   get heapMbPerMinute(): number | null {
     const warm = this.samples.filter(({ node, minute }) => node === steadyNode && minute >= warmMinutes)
     if ((warm.at(-1)?.minute ?? 0) < warmMinutes + judgedMinutesMin) return null
