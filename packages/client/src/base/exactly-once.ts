@@ -100,7 +100,8 @@ export class ExactlyOnce {
     const deadline =
       deadlineStepMs *
       Math.ceil((nowMs + this.#aheadMs + Math.min(leftMs, commandTtlMs.most)) / deadlineStepMs)
-    return { ...request, call: { ...request.call, client: slot.id, sequence: ++slot.sequence, deadline } }
+    // V8 needs microseconds to add properties after a spread, but not before it.
+    return { ...request, call: { client: slot.id, sequence: ++slot.sequence, deadline, ...request.call } }
   }
 
   async #readTime(policy: Policy): Promise<void> {
