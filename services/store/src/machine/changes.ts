@@ -66,17 +66,19 @@ export class Revision {
     this.#number = state.revision + 1
   }
 
-  /** @param lease must exist */
-  put(key: Key, value: Uint8Array, lease: bigint | null): void {
+  /** Returns whether the key is new. @param lease must exist */
+  put(key: Key, value: Uint8Array, lease: bigint | null): boolean {
     if (typeof key !== 'string' || key === '' || key.length > keyBytesMax || !(value instanceof Uint8Array))
       reject('bad-request', `A key must have 1 to ${keyBytesMax} bytes, and its value must be bytes`)
-    const { keys, deleted } = this.#state
-    const before = findKey(this.#state, key)
-    const previous = keys.get(key) ?? deleted.get(key) ?? null
+    const { keys, deleted, changes } = this.#state
+    const position = keys.get(key)
+    const before = position === undefined ? undefined : changes.get(position)
+    const previous = position ?? deleted.get(key) ?? null
     const [createRevision, version] = [before?.createRevision ?? this.#number, (before?.version ?? 0) + 1]
     keys.set(key, this.#record({ key, value: packValue(value), createRevision, version, lease, previous }))
     if (before === undefined) deleted.delete(key)
     moveKey(this.#state, this.#ctx, key, before?.lease ?? null, lease)
+    return before === undefined
   }
 
   /** @param key must exist */

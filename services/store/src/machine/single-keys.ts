@@ -3,7 +3,7 @@
 
 import type { Condition } from '@quorate/client'
 import type { Context } from '@quorate/core'
-import { Revision } from './changes.ts'
+import { findKey, Revision } from './changes.ts'
 import { addLease, getLease, renewLease } from './leases.ts'
 import { checkRoom } from './quotas.ts'
 import { exists, type KeyValue, readVersion } from './reads.ts'
@@ -29,16 +29,16 @@ type Timers = Pick<Context, 'timesOf'>
 
 export function put(state: State, input: PutInput, ctx: Context): { revision: number; created: boolean } {
   const { key, value, ttlMs, caller } = input
-  const before = check(state, input, ctx)
+  if (input.condition !== 'any') check(state, input, ctx)
   checkRoom(state, caller, ctx.stateBytesMax)
   const lease =
     ttlMs === 'keep'
-      ? (before?.lease ?? null)
+      ? (findKey(state, key)?.lease ?? null)
       : ttlMs === null
         ? null
         : addLease(state, { id: null, ttlMs, caller }, ctx, true).id
-  new Revision(state, ctx, caller.name).put(key, value, lease)
-  return { revision: state.revision, created: before === undefined }
+  const created = new Revision(state, ctx, caller.name).put(key, value, lease)
+  return { revision: state.revision, created }
 }
 
 /** Sets the lease of a key to `ttlMs` from now. The revision stays, and watchers are not notified. */
