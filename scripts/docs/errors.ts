@@ -16,7 +16,7 @@ Applications should look at the \`code\` of an error. Its message is for people,
 
 The body of an error is \`{ "error": { "code", "message", … } }\`.
 
-- **503** means that the command was not applied, and never will be. Ask another node.
+- **503** means that this request was not applied, and never will be. Ask another node.
 - **504** means that it may have been applied, or may be applied later. Send it again with the same
   [\`Idempotency-Key\`](../../packages/server/README.md#exactly-once).
 - Both can also have a code of the [replica](#replicas), in lower case with hyphens: \`DeadlineExceeded\` becomes \`deadline-exceeded\`.
