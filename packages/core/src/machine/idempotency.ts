@@ -88,8 +88,8 @@ const sweepDelayMs = 10_000
 /** Each entry drops this many more expired keys than it adds. More would stall the replicas. */
 const sweptPerEntry = 1_000
 
-/** Maximum number of outcomes that wait for the tree. Writing them all takes a few milliseconds. */
-const unwrittenMax = 512
+/** Maximum number and length of the outcomes that wait for the tree. Writing them all takes a few milliseconds. */
+const unwrittenMax = { count: 512, length: 1024 }
 
 /** `response` has one character for each byte. A Uint8Array would double the memory of a key. */
 type Remembered = readonly [expiresAtMs: number, digest: number, response: string, sequence: number]
@@ -178,7 +178,7 @@ export class IdempotencyKeys {
     this.#unwritten.set(id, remembered)
     this.#count(id, bytesOf(id, remembered) - (earlier === undefined ? 0 : bytesOf(id, earlier)))
     this.#firstExpiryMs = Math.min(this.#firstExpiryMs, remembered[0])
-    if (this.#unwritten.size > unwrittenMax) this.#write()
+    if (this.#unwritten.size > unwrittenMax.count || remembered[2].length > unwrittenMax.length) this.#write()
     this.sweep(nowMs, 1)
   }
 

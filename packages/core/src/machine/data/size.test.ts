@@ -51,6 +51,16 @@ for (const [name, make] of Object.entries(shapes))
     assert.ok(ratio < 3, `${ratio}`)
   })
 
+test('a long part of a wide string takes one byte for each character, if that is enough', () => {
+  const before = usedBytes()
+  const values = frozenCopy(
+    times(500, (id) => `€${id}`.padEnd(4000).slice(1)),
+    'parts',
+  )
+  kept.push(values)
+  assert.ok(usedBytes() - before < 1.5 * estimateBytes(values))
+})
+
 test('the growth is the difference of the estimates', () => {
   const values = Object.values(shapes).flatMap((make) => [make(10), make(13), { a: make(10) }, [make(13)]])
   for (const after of values)

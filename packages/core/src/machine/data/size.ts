@@ -14,13 +14,10 @@ export const entryBytes = 32
 export const collectionBytes = 200
 
 /** V8 needs two bytes for each character of a string that contains one of these. */
-const wideCharacter = /[\u0100-\uffff]/
+export const wideCharacter = /[\u0100-\uffff]/
 
-/** Shorter strings count with one byte for each character, so that they need not be searched for wide ones. */
+/** Shorter strings are not searched for wide characters. */
 const searchedLengthMin = 32
-
-export const stringBytes = (length: number, isWide: boolean): number =>
-  2 * slotBytes + length * (isWide && length >= searchedLengthMin ? 2 : 1)
 
 /** A row of a table, besides its key and value. */
 export const rowBytes = 16
@@ -29,8 +26,10 @@ type Properties = Readonly<Record<string, unknown>>
 
 /** Returns the estimated bytes of a value that a state can contain. The entries of tables do not count. */
 export function estimateBytes(value: unknown): number {
-  if (typeof value === 'string')
-    return stringBytes(value.length, value.length >= searchedLengthMin && wideCharacter.test(value))
+  if (typeof value === 'string') {
+    const isWide = value.length >= searchedLengthMin && wideCharacter.test(value)
+    return 2 * slotBytes + value.length * (isWide ? 2 : 1)
+  }
   if (typeof value === 'bigint') return slotBytes * (2 + Math.floor(value.toString(16).length / 32))
   return typeof value === 'object' && value !== null ? objectBytes(value) : slotBytes
 }

@@ -27,6 +27,7 @@ const samples = [
     [[[]]],
   ],
   ...[new Date(Number.NaN), Buffer.from('seven b'), nested(depthMax)],
+  ...['é'.repeat(999), `${'é'.repeat(998)}\ud800`, '\u6161'.repeat(500), 'a'.repeat(1000), 'a'.repeat(500)],
   runInNewContext('({ map: new Map([[1, new Set([new Date(1)])]]), bytes: new Uint8Array(5), list: [{}] })'),
   ...Array.from({ length: 2000 }, () => randomValue(choose, 3)),
 ]
@@ -68,13 +69,22 @@ test('values with different bytes have different hashes', () => {
   is(new Set(samples.map((value) => walk(value).hash)).size, encodings.size)
 })
 
+test('the hash and the size are those of the copy, whatever the methods of a subclass return', () => {
+  const odd = [
+    Object.defineProperty(new Map([[1, 2]]), 'size', { value: 5 }),
+    Object.defineProperty(new Set([1]), 'size', { value: 5 }),
+    Object.assign(new Date(), { getTime: () => 1.5 }),
+  ]
+  for (const value of odd) equal(walk(walk(value).copy), walk(value))
+})
+
 test('all bit patterns of NaN have one hash', () => {
   const [other] = new Float64Array(new Uint32Array([1, 0x7ff80001]).buffer)
   is(walk(other).hash, walk(Number.NaN).hash)
 })
 
 test('the hash is the same on every version of Node.js', () => {
-  is(walk(values).hash, '-911730466 2049045649')
+  is(walk(values).hash, '553470150 1597402856')
 })
 
 test("a value that cannot be encoded is rejected with the encoder's message", () => {

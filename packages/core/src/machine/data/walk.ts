@@ -7,10 +7,13 @@ import { isBytes, isDate, isMap, isSet, localPrototype } from '../../realms.ts'
 import { setProperty } from './decode.ts'
 import { encode } from './encode.ts'
 import { depthMax, tag } from './format.ts'
-import { collectionBytes, entryBytes, estimateBytes, shapeBytes, slotBytes, stringBytes } from './size.ts'
+import { collectionBytes, entryBytes, estimateBytes, shapeBytes, slotBytes, wideCharacter } from './size.ts'
 
 /** V8 copies shorter parts of a string. Longer ones refer to the whole string, and keep it in memory. */
 const slicedLengthMin = 13
+
+/** Longer strings are faster to hash and to copy as bytes. */
+const shortStringMax = 256
 
 const scratch = new DataView(new ArrayBuffer(8))
 
@@ -100,37 +103,33 @@ export class Walk {
   }
 
   #map(value: ReadonlyMap<unknown, unknown>, depth: number): unknown {
-    const copy = new Map<unknown, unknown>()
-    this.#head(tag.map, value.size)
-    this.bytes += collectionBytes + value.size * entryBytes
-    for (const [key, item] of value) copy.set(this.#value(key, depth), this.#value(item, depth))
-    return freeze(copy)
+    const entries = this.#listEntries(tag.map, value)
+    return freeze(new Map(entries.map(([key, item]) => [this.#value(key, depth), this.#value(item, depth)])))
   }
 
   #set(value: ReadonlySet<unknown>, depth: number): unknown {
-    const copy = new Set<unknown>()
-    this.#head(tag.set, value.size)
-    this.bytes += collectionBytes + value.size * entryBytes
-    for (const item of value) copy.add(this.#value(item, depth))
-    return freeze(copy)
+    return freeze(new Set(this.#listEntries(tag.set, value).map((item) => this.#value(item, depth))))
+  }
+
+  #listEntries<Entry>(kind: number, value: Iterable<Entry>): Entry[] {
+    const entries = [...value]
+    this.#head(kind, entries.length)
+    this.bytes += collectionBytes + entries.length * entryBytes
+    return entries
   }
 
   #byteArray(value: Uint8Array): unknown {
-    const view = new DataView(value.buffer, value.byteOffset, value.length)
-    this.#head(tag.bytes, value.length)
+    this.#octets(tag.bytes, value)
     this.bytes += estimateBytes(value)
-    const whole = value.length & ~3
-    for (let at = 0; at < whole; at += 4) this.#word(view.getInt32(at, true))
-    for (let at = whole; at < value.length; at++) this.#word(view.getUint8(at))
     return this.#copies && new Uint8Array(value)
   }
 
   #date(value: Date): unknown {
-    const timeMs = value.getTime()
+    const copy = new Date(value.getTime())
     this.#word(tag.date)
-    this.#number(timeMs)
+    this.#number(copy.getTime())
     this.bytes += collectionBytes
-    return new Date(timeMs)
+    return copy
   }
 
   #number(value: number): void {
@@ -145,22 +144,33 @@ export class Walk {
   }
 
   #string(value: string): string {
-    this.bytes += stringBytes(value.length, this.#characters(tag.string, value) > 0xff)
+    this.bytes += estimateBytes(value)
+    if (value.length > shortStringMax) return this.#longString(value)
+    this.#characters(tag.string, value)
     // `join` writes a new string, whereas `+` would only refer to its parts.
     return this.#copies && value.length >= slicedLengthMin ? [value[0], value.slice(1)].join('') : value
   }
 
-  /** Hashes a string. Returns the bitwise OR of its code units. */
-  #characters(kind: number, value: string): number {
+  #longString(value: string): string {
+    const encoding = wideCharacter.test(value) ? 'utf16le' : 'latin1'
+    const bytes = Buffer.from(value, encoding)
+    this.#octets(encoding === 'latin1' ? tag.string : tag.utf16, bytes)
+    return this.#copies ? bytes.toString(encoding) : value
+  }
+
+  #characters(kind: number, value: string): void {
     const { length } = value
     this.#head(kind, length)
-    let bits = 0
-    for (let at = 0; at < length; at += 2) {
-      const word = value.charCodeAt(at) | (at + 1 < length ? value.charCodeAt(at + 1) << 16 : 0)
-      bits |= word
-      this.#word(word)
-    }
-    return (bits | (bits >>> 16)) & 0xffff
+    for (let at = 0; at < length; at += 2)
+      this.#word(value.charCodeAt(at) | (at + 1 < length ? value.charCodeAt(at + 1) << 16 : 0))
+  }
+
+  #octets(kind: number, { buffer, byteOffset, length }: Uint8Array): void {
+    const view = new DataView(buffer, byteOffset, length)
+    const whole = length & ~3
+    this.#head(kind, length)
+    for (let at = 0; at < whole; at += 4) this.#word(view.getInt32(at, true))
+    for (let at = whole; at < length; at++) this.#word(view.getUint8(at))
   }
 
   #head(kind: number, word: number): void {
