@@ -12,6 +12,7 @@ import { waitUntil } from '../support/wait-until.ts'
 
 const test = clusterTest('the example of the README')
 
+const env = { ...process.env, NODE_OPTIONS: '--conditions=@quorate/source' }
 const readme = readFileSync(join(root, 'README.md'), 'utf8')
 const [, section = ''] = /^## Write your own service\n(.*?)^##/ms.exec(readme) ?? []
 const blocks = (language: string): string[] =>
@@ -25,7 +26,6 @@ test('machine, service and remote call have at most 35 lines, and print what the
   ok(blocks('ts').join('').split('\n').length <= 35)
 
   await using cluster = await CorosyncCluster.start({ nodes: 1 })
-  const env = { ...process.env, NODE_OPTIONS: '--conditions=@quorate/source' }
   const run = (line = '') => {
     const child = cluster
       .node(1)
@@ -55,8 +55,8 @@ test('the embedded replica runs on three daemons, and follows its key in the map
   let text = ''
   for (const node of cluster.nodes)
     node
-      .spawn(process.execPath, [...process.execArgv, 'replica.mts'], { cwd })
-      .stdout.on('data', (part) => (text += part))
+      .spawn('npx', ['tsx', 'replica.mts'], { cwd, env, stdio: ['ignore', 'pipe', 'inherit'] })
+      .stdout?.on('data', (part) => (text += part))
   await waitUntil(
     () => /^6$/m.test(text),
     () => text,
