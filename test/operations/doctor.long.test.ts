@@ -30,7 +30,9 @@ test.before(async () => {
   await shell(`cp /etc/passwd /run/passwd
     sed -i /^quorate:/d /run/passwd
     echo quorate:x:${serviceId}:${serviceId}::/:/bin/false >>/run/passwd
-    mount --bind /run/passwd /etc/passwd`)
+    mount --bind /run/passwd /etc/passwd
+    mkdir -p /etc/corosync/uidgid.d
+    printf 'uidgid {\\n  uid: quorate\\n}\\n' >/etc/corosync/uidgid.d/quorate`)
   await admitService(true)
 })
 test.after(() => cluster?.close())
@@ -87,7 +89,7 @@ test('a healthy host passes without a service, and nothing is left behind', asyn
   const listShm = (): string[] => readdirSync(cluster.node(1).path('/dev/shm'))
   const finding = await diagnose()
   for (const check of ['corosync', 'configuration', 'encryption', 'daemon', 'access', 'shm'])
-    match(finding(check), /^ok: /)
+    match(finding(check), /^ok: /, `${check}: ${finding(check)}`)
   match(finding('group-clock'), /^skipped: .*--url/)
   match(finding('disk'), /^(ok|warning): (A sync in .* ms|.* is in RAM)/)
   equal(readdirSync(storage), [])
