@@ -172,6 +172,8 @@ for (const pool of ['forks', 'vmForks'])
   test(`the project's tests pass under vitest with the pool ${pool}`, async () => {
     cpSync(join(root, 'scripts/own-project'), folder, { recursive: true })
     await run(tool('vitest'), ['run', '--pool', pool], folder)
+    // Later tests run vitest with its defaults.
+    rmSync(join(folder, 'vitest.config.js'))
   })
 
 /** Writes the two files that the testkit's README shows for a service with its clients, and the example that they use. */

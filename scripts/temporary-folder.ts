@@ -20,10 +20,16 @@ export function afterDeath(script: string, ...args: readonly string[]): void {
   stdin.unref()
 }
 
+const folders: string[] = []
+
+function removeFolders(): void {
+  for (const folder of folders) rmSync(folder, { recursive: true, force: true })
+}
+
 /** Creates an empty folder that is removed when this process exits. */
 export function temporaryFolder(name: string): string {
   const folder = mkdtempSync(join(tmpdir(), `quorate-${name}-`))
   afterDeath('rm -rf "$1"', folder)
-  process.on('exit', () => rmSync(folder, { recursive: true, force: true }))
+  if (folders.push(folder) === 1) process.on('exit', removeFolders)
   return folder
 }

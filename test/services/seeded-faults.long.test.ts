@@ -9,7 +9,8 @@ import { seededFaults } from '../../services/quorate/simulation/seeded-faults.ts
 /** Any other error than a failed check or call only shows that the fault or the scenario is broken. */
 const play = `
   const { scenarios } = await import(process.argv[1])
-  const [, scenario] = Object.entries(scenarios).find(([name]) => name.startsWith(process.argv[2]))
+  const [[, scenario], other] = Object.entries(scenarios).filter(([name]) => name.startsWith(process.argv[2]))
+  if (other) throw new Error('A second scenario has this name: ' + other[0])
   console.log(await scenario().then(() => 'The scenario passes', String))`
 
 for (const [name, { scenario }] of Object.entries(seededFaults))

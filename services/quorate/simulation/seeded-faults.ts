@@ -70,7 +70,7 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
   },
   'stays-on-its-connection': {
     fault: 'Behind one address, a client keeps the connection to a node that cannot serve it.',
-    scenario: 'behind one address',
+    scenario: 'behind one address, calls, a watch and a lock',
     changes: [
       { file: `${base}/nodes.ts`, text: 'attempt.flight?.channel.retire()', becomes: 'void attempt' },
       { file: `${base}/event-stream.ts`, text: 'node.reconnect()' },
