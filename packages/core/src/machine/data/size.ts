@@ -14,7 +14,7 @@ export const entryBytes = 32
 export const collectionBytes = 200
 
 /** V8 needs two bytes for each character of a string that contains one of these. */
-export const wideCharacter = /[\u0100-\uffff]/
+export const wideCharacter: RegExp = /[\u0100-\uffff]/
 
 /** Shorter strings are not searched for wide characters. */
 const searchedLengthMin = 32
