@@ -311,7 +311,10 @@ export const queries = {
         .describe(
           'Counts neither the keys with this prefix nor any history. Needs an operator without prefixes',
         ),
-    }),
+    }).refine(
+      ({ keyBytes, bytes }) => keyBytes <= bytes,
+      'keyBytes must not exceed bytes, which includes it',
+    ),
     result: z.void(),
     async run({ replaces, ...growth }, { context, node, identity }) {
       const replaced = replaces === undefined ? null : withPrefix(encodeKey(replaces))

@@ -15,7 +15,7 @@ const assignment = z.discriminatedUnion('type', [
 const attemptFields = {
   run: runId,
   token: z.int().min(0).describe('Fencing token of the attempt'),
-  node: z.int().describe('The node that has assigned the attempt. Any other responds with `not-here`'),
+  node: z.int().min(1).describe('The node that has assigned the attempt. Any other responds with `not-here`'),
   output: z.string().default('').describe('Next part of the output'),
   omitted: z
     .int()
