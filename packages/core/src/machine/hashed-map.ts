@@ -1,5 +1,5 @@
 import { estimateBytes } from './data/size.ts'
-import { Walk } from './data/walk.ts'
+import { walkAll } from './data/walk.ts'
 import { EntryHash } from './tables/table-tree.ts'
 
 /** Estimated memory with which this map and the queues of its owner refer to a value. */
@@ -66,16 +66,10 @@ export class HashedMap<Value> {
   fingerprint(): readonly number[] {
     for (const [key, before] of this.#hashed) {
       const now = this.#values.get(key)
-      if (before !== undefined) this.#hash.remove(this.#walk(before))
-      if (now !== undefined) this.#hash.add(this.#walk(now))
+      if (before !== undefined) this.#hash.remove(walkAll(this.#save(before)))
+      if (now !== undefined) this.#hash.add(walkAll(this.#save(now)))
     }
     this.#hashed.clear()
     return [this.size, this.#hash.low, this.#hash.high]
-  }
-
-  #walk(value: Value): Walk {
-    const walk = new Walk(false)
-    walk.visit(this.#save(value))
-    return walk
   }
 }

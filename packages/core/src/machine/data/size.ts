@@ -2,7 +2,7 @@
 // numbers follow V8 with 64 bits. They decide which commands are rejected, so they belong to the format of the state.
 
 /** A reference, and the number that it may point to. So no change of a number makes a state larger. */
-export const slotBytes = 16
+const slotBytes = 16
 
 /** A property without its name and value. It takes nothing if many objects have it, and about 130 bytes if only one has. */
 const propertyBytes = 28

@@ -7,7 +7,7 @@ import { isBytes, isDate, isMap, isSet, localPrototype } from '../../realms.ts'
 import { setProperty } from './decode.ts'
 import { encode } from './encode.ts'
 import { depthMax, tag } from './format.ts'
-import { collectionBytes, entryBytes, estimateBytes, shapeBytes, slotBytes, wideCharacter } from './size.ts'
+import { collectionBytes, entryBytes, estimateBytes, shapeBytes, wideCharacter } from './size.ts'
 
 /** V8 copies shorter parts of a string. Longer ones refer to the whole string, and keep it in memory. */
 const slicedLengthMin = 13
@@ -58,7 +58,7 @@ export class Walk {
     else if (typeof value === 'boolean') this.#word(value ? tag.true : tag.false)
     else if (typeof value === 'bigint') this.#characters(tag.bigint, value.toString(16))
     else this.#reject()
-    this.bytes += typeof value === 'bigint' ? estimateBytes(value) : slotBytes
+    this.bytes += estimateBytes(value)
     return value
   }
 
@@ -191,4 +191,11 @@ export class Walk {
     encode(this.#root)
     throw new QuorateError('Unserializable', 'The value changes while it is read: remove its getters')
   }
+}
+
+/** Hashes and measures values without copying them. */
+export function walkAll(...values: readonly unknown[]): Walk {
+  const walk = new Walk(false)
+  for (const value of values) walk.visit(value)
+  return walk
 }

@@ -6,7 +6,7 @@
 import { encode } from '../data/encode.ts'
 import { PackedValue } from '../data/frozen-copy.ts'
 import { rowBytes } from '../data/size.ts'
-import { Walk } from '../data/walk.ts'
+import { Walk, walkAll } from '../data/walk.ts'
 import { BTree, countBelow, diffTrees } from '../sorted-tree.ts'
 import {
   emptyIndexes,
@@ -248,9 +248,7 @@ export class TableTree {
   }
 
   #subtract(key: string, value: unknown): void {
-    const walk = new Walk(false)
-    walk.visit(key)
-    walk.visit(value)
+    const walk = walkAll(key, value)
     this.hash.remove(walk)
     this.#entryBytes -= rowBytes + walk.bytes
   }
