@@ -6,7 +6,7 @@ import { isMainThread } from 'node:worker_threads'
 import { type MemoryUse, memoryUseAfterGc } from '../../../bench/support/replicas/memory-use.ts'
 
 export interface Report extends MemoryUse {
-  /** The part of `heap` that holds compiled code, in bytes. It grows for hours, as V8 optimizes rarer functions. */
+  /** The part of `heap` that holds compiled code, in bytes. It grows as V8 optimizes further functions. */
   readonly code: number
   readonly files: number
   readonly pid: number

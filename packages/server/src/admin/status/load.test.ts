@@ -26,8 +26,8 @@ test('latencies include commands that fail, and are shown for some seconds', asy
   for (let count = 0; count < 10; count++) load.sample(0)
   is(load.latencyMs, null)
   is(
-    await load.time(() => Promise.reject(new Error('refused'))).catch(({ message }: Error) => message),
-    'refused',
+    await load.time(() => Promise.reject(new Error('rejected'))).catch(({ message }: Error) => message),
+    'rejected',
   )
   load.sample(0)
   ok(load.latencyMs !== null)
