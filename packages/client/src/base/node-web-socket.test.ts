@@ -7,8 +7,10 @@ import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { type WebSocket, WebSocketServer } from 'ws'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
+import { Node } from './node.ts'
 import { openTransport } from './node-transport.ts'
 import { Nodes } from './nodes.ts'
+import type { NodeResponse } from './request.ts'
 import { listen } from './stand-in.test-support.ts'
 
 async function open(server: Server) {
@@ -132,6 +134,42 @@ for (const status of [403, 502])
     } finally {
       performance.now = now
       nodes.close()
+      server.close().closeAllConnections()
+    }
+  })
+
+for (const trouble of ['stalls', 'resets a connection'])
+  test(`if a node ${trouble} during handshakes, the client blames no proxy`, async () => {
+    const resumed = new EventEmitter()
+    let isStalling = trouble === 'stalls'
+    const server = createServer(async ({ headers, socket }, response) => {
+      if (headers.upgrade) return void (isStalling || socket.destroy())
+      if (isStalling) await once(resumed, 'resumed')
+      response.writeHead(200, { 'quorate-node': 1 }).end('{"result":1}')
+    })
+    const warnings: string[] = []
+    const node = new Node(await listen(server), { warn: (line) => warnings.push(line) })
+    const timeouts = { responseTimeoutMs: 60_000, limitMs: 60_000, silenceMs: 60_000 }
+    const send = () =>
+      node.send({ method: 'POST', path: '/queries/a', body: '', call: {} }, timeouts, undefined)
+    try {
+      // A client reconnects when a call is slow, and later gives that call up.
+      const abandoned = Array.from({ length: isStalling ? 8 : 0 }, () => {
+        const slow = send()
+        node.reconnect()
+        return slow
+      })
+      const attempt = send()
+      if (isStalling) {
+        await waitUntil(() => resumed.listenerCount('resumed') > 0)
+        for (const slow of abandoned) slow.abort('timed out')
+        isStalling = false
+        setTimeout(() => resumed.emit('resumed'), 50)
+      }
+      equal(((await attempt.outcome) as NodeResponse).body, { result: 1 })
+      equal(warnings, [])
+    } finally {
+      node.close()
       server.close().closeAllConnections()
     }
   })

@@ -166,10 +166,10 @@ export class Node {
       else this.#http.send(attempt)
   }
 
-  /** Behind a balancer, one node may be slow or down. That is worth a warning only if it keeps happening. */
-  #preferHttp({ closedBy: reason, lacksNode }: WebSocketChannel): void {
+  /** A handshake also fails if a node is slow or down. That is worth a warning only if it keeps happening. */
+  #preferHttp({ closedBy: reason, isRejected, isAbandoned }: WebSocketChannel): void {
     const { most } = upgradeRetryMs
-    this.#upgradeRetryMs = reason === null || lacksNode ? Math.min(2 * this.#upgradeRetryMs, most) : most
+    if (!isAbandoned) this.#upgradeRetryMs = isRejected ? most : Math.min(2 * this.#upgradeRetryMs, most)
     if (this.#upgradeRetryMs === most) {
       const advice = 'Let your proxy pass the upgrade on, or set webSocket: false'
       this.#warn?.(

@@ -70,8 +70,10 @@ export class WebSocketChannel implements Channel {
   hasOpened = false
   /** Why the connection has closed; `null` until it has. */
   closedBy: string | null = null
-  /** True if a proxy has responded to the handshake that its node is unavailable. */
-  lacksNode = false
+  /** True if the handshake got an HTTP status that blames no node. Browsers do not tell the status. */
+  isRejected = false
+  /** True if the client has closed the connection itself. */
+  isAbandoned = false
   readonly #owner: WebSocketOwner
   readonly #connection: WebSocketConnection
   readonly #calls = new TransientMap<number, OpenCall>()
@@ -116,6 +118,7 @@ export class WebSocketChannel implements Channel {
     this.isRetired = true
     if (this.#calls.size > 0) return
     clearTimeout(this.#handshakeTimer)
+    this.isAbandoned ||= this.closedBy === null
     this.#connection.close()
   }
 
@@ -229,10 +232,10 @@ export class WebSocketChannel implements Channel {
 
   #close(reason: string, status = 0): void {
     this.closedBy ??= reason
-    this.lacksNode ||= isUnavailable(status)
+    this.isRejected ||= status !== 0 && !isUnavailable(status)
     this.retire()
     if (this.hasOpened) for (const call of this.#calls.values()) this.#end(call, reason)
     else if (this.#calls.size > 0) this.#owner.doubted(this)
-    else if (this.lacksNode) this.probe()
+    else if (!this.isAbandoned && !this.isRejected) this.probe()
   }
 }
