@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { root } from './root.ts'
+import { faultsWithoutTest } from './simulate/seeded-faults.ts'
 
 function json(...given: string[]): {
   readonly status: number | null
@@ -54,6 +55,11 @@ test('--seeded-faults, which adds bugs on purpose, gives one JSON object', () =>
   assert.is(first?.['fault'], 'commit-on-own-delivery')
   assert.is(first?.['shownBy'], 'seed')
   assert.equal(printed['missed'], [])
+})
+
+test('a seed notices each seeded fault that has no test', () => {
+  const { status, printed } = json('--seeded-faults', ...faultsWithoutTest)
+  assert.equal([status, printed['missed']], [0, []])
 })
 
 for (const [given, advice] of [

@@ -12,7 +12,7 @@ import { faultsInVoters } from '../../packages/core/seeded-faults/voters.ts'
 import { root } from '../root.ts'
 import { type FaultResult, type Job, worker } from './worker-jobs.ts'
 
-/** Seeds to try for a fault that no test notices. So far, at most 340 were needed. */
+/** Seeds to try for a fault that no test notices. So far, at most 819 were needed. */
 const seedsMax = 5000
 /** Seeds to try for a fault that a test notices. */
 const seedsBesideTest = 100
@@ -89,6 +89,11 @@ const tests = readdirSync(join(root, core), { recursive: true, encoding: 'utf8' 
 /** Returns the test file that runs a scenario with the fault; `null` if there is none. */
 const testOf = (fault: SeededFault): string | null =>
   tests.find(({ text }) => text.includes(`'${fault}'`))?.path ?? null
+
+/** The faults that only the simulator can notice. */
+export const faultsWithoutTest: readonly SeededFault[] = seededFaultNames.filter(
+  (fault) => testOf(fault) === null,
+)
 
 /** Some faults show only with certain settings. Each pattern matches the names of such faults. */
 const settings: readonly (readonly [RegExp, SettingChoice])[] = [

@@ -175,12 +175,22 @@ function submit(ensemble: Ensemble, word: string): void {
   ensemble.pass(60_000)
 }
 
-test('a held group commits without further rounds, accepts an old build, and switches at the release', () => {
+for (const fault of ['hold-ignored', 'rounds-while-held'] as const)
+  testRule(test, 'a held group commits without further rounds', fault, (protocol) => {
+    const ensemble = almostUpgraded(protocol)
+    submit(ensemble, 'hold')
+    upgradeLast(ensemble)
+    ensemble.deliver(1000)
+    assert.is(installs(ensemble).length, 1)
+    submit(ensemble, 'new')
+    assert.equal([versions(ensemble), installs(ensemble), ensemble.words(3)], [[1, 1, 1], [], 'hold new'])
+  })
+
+test('a held group accepts an old build, and switches at the release', () => {
   const ensemble = almostUpgraded()
   submit(ensemble, 'hold')
   upgradeLast(ensemble)
   submit(ensemble, 'new')
-  assert.is(installs(ensemble).length, 1)
   ensemble.start(3, runs(1, 1), ensemble.crash(3))
   ensemble.view(all)
   submit(ensemble, 'old')
