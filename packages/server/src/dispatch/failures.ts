@@ -123,6 +123,15 @@ export function progressAfter(error: unknown): Progress {
   return error.outcome === 'unknown' || error.code === 'KeyReused' ? 'in-doubt' : 'untouched'
 }
 
+/**
+ * Throws the error of a step that follows a change. The call was then partly applied, even if this step was not. Clients
+ * repeat such a call for longer, as after a stall.
+ */
+export function failAfterChange(error: unknown): never {
+  if (!(error instanceof QuorateError)) throw error
+  throw new QuorateError(error.code, error.message, { cause: error, outcome: 'unknown' })
+}
+
 /** Returns the body of a response. The details come last, but cannot replace the code and the message. */
 export const formatFailure = ({ code, message, details }: RequestError): object => ({
   error: Object.assign({ code, message }, details, { code, message }),

@@ -5,7 +5,7 @@ import type { Status } from '@quorate/client'
 import type { Machine } from '@quorate/core'
 import { operationsOf, RequestError, type ServiceNode } from '@quorate/server'
 import { linksMax } from '@quorate/server/commands'
-import { changeVoters, findCa, strict, writeAudit } from '@quorate/server/internal'
+import { changeVoters, failAfterChange, findCa, strict, writeAudit } from '@quorate/server/internal'
 import { z } from 'zod'
 import { type HostPaths, nodeNamePattern } from './conf.ts'
 import { formatTokenId, locateInvitation, readInvitation, sha256 } from './invitation.ts'
@@ -226,13 +226,13 @@ export const commands = {
       await changeVoters(node, { remove, dryRun: true })
       const runs = await drain(node, nodeid)
       if (runs.length > 0 && !killJobs) return { waitingFor: `node ${nodeid} to finish ${runs.join(', ')}` }
-      const { to, waitingFor, isDone } = await changeVoters(node, { remove })
+      const { to, waitingFor, isDone } = await changeVoters(node, { remove }).catch(failAfterChange)
       if (!isDone) return { waitingFor: `node ${waitingFor.join(' and ')} to catch up` }
       await updateRoster(node, (old) => ({
         ...old,
         added: old.added.filter((each) => each.nodeid !== nodeid),
         removed: [...new Set([...old.removed, nodeid])],
-      }))
+      })).catch(failAfterChange)
       return { voters: to.filter((each) => each !== nodeid) }
     },
   }),

@@ -3,6 +3,7 @@
 import type { VotersResponse } from '@quorate/client'
 import { type ChangeVotersOptions, QuorateError } from '@quorate/core'
 import { z } from 'zod'
+import { failAfterChange } from '../../dispatch/failures.ts'
 import { RequestError } from '../../errors.ts'
 import { strict } from '../../service/schemas.ts'
 import type { ServiceNode } from '../../service/service-node.ts'
@@ -55,7 +56,7 @@ export async function changeVoters(
   // The record comes first. Otherwise, the autopilot could add a removed node again immediately.
   const record = (removed: readonly number[]) => [...removed.filter((each) => !add.includes(each)), ...remove]
   if (isDone) await updateRemoved(replica, record, deadlineMs)
-  const { from, to, waitingFor } = isDone ? await change(false) : planned
+  const { from, to, waitingFor } = isDone ? await change(false).catch(failAfterChange) : planned
   return { from: [...from], to: [...to], waitingFor: [...waitingFor], isDone }
 }
 
