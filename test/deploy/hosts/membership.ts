@@ -3,7 +3,17 @@
 import type { Status } from '@quorate/client'
 import { is, match } from 'uvu/assert'
 import { waitUntil } from '../../support/wait-until.ts'
-import { boot, cluster, greeting, host, hostSuite, invite, runCase, untilLeft } from './set-up.ts'
+import {
+  boot,
+  cluster,
+  greeting,
+  host,
+  hostSuite,
+  invite,
+  runCase,
+  setSecondNetwork,
+  untilLeft,
+} from './set-up.ts'
 
 const test = hostSuite('membership')
 
@@ -69,13 +79,29 @@ test('two hosts join at the same time, through different hosts', async () => {
   await untilLists('1,3,6,7', 4)
 })
 
-test('a host that was cut off during a change fetches the node list, and a host can remove itself', async () => {
+/** Lets host 4 remove itself and join again with this node id, while host 3 lacks the first network, or both. */
+async function rejoinAs(nodeid: number, lost: 'one link' | 'both links'): Promise<void> {
   await cluster.partition([[1, 2, 4], [3]])
-  match(await host(4).run('quorate cluster remove d'), /is removed/)
-  await untilLeft(4)
-  await host(4).run(await invite(1))
-  await cluster.heal()
-  await waitUntil(async () => /^(1,3,\d,8):( \1){4}$/.test(await readLists(3)), 'host 3 with the new node')
+  if (lost === 'both links') await setSecondNetwork(3, 'down')
+  try {
+    match(await host(4).run('quorate cluster remove d'), /is removed/)
+    await untilLeft(4)
+    await host(4).run(await invite(1))
+    const conf = await host(3).run('cat /etc/corosync/corosync.conf')
+    is(conf.includes(`nodeid: ${nodeid}`), lost === 'one link', conf)
+  } finally {
+    await cluster.heal()
+    await setSecondNetwork(3, 'up')
+  }
+  const lists = new RegExp(`^(1,3,\\d,${nodeid}):( \\1){4}$`)
+  await waitUntil(async () => lists.test(await readLists(3)), 'host 3 with the new node')
+}
+
+test('a host can remove itself and join again, while Corosync switches to the second link', () =>
+  rejoinAs(8, 'one link'))
+
+test('a host that was cut off during a change fetches the node list', async () => {
+  await rejoinAs(9, 'both links')
   await host(1).run('quorate cluster remove d')
 })
 
@@ -84,7 +110,7 @@ test('a host that was removed while it was off can join again at once', async ()
   await host(4).run(await invite(1))
   await host(4).run('systemctl stop quorate corosync')
   await host(1).run('quorate cluster remove d')
-  match(await host(4).run(await invite(1)), /node 10, a /)
+  match(await host(4).run(await invite(1)), /node 11, a /)
   await host(1).run('quorate cluster remove d')
 })
 

@@ -82,6 +82,16 @@ export async function addSecondAddress(id: number): Promise<void> {
   is((await cluster.node(id).exec('sh', ['-ec', commands.join('\n')], { cwd: '/' })).stderr, '')
 }
 
+/** Cuts a host off from the network 10.0.1.0/24, or connects it again. Packets to a wrong MAC address are lost silently. */
+export async function setSecondNetwork(id: number, state: 'up' | 'down'): Promise<void> {
+  const point = async (from: number, to: number): Promise<void> => {
+    const mac = `02:00:00:00:0${state === 'up' ? 0 : 1}:0${to}`
+    const args = ['neighbour', 'replace', `10.0.1.${to}`, 'lladdr', mac, 'dev', 'eth0']
+    is((await cluster.node(from).exec('ip', args, { cwd: '/' })).stderr, '')
+  }
+  for (const other of [1, 2, 3, 4]) if (other !== id) await Promise.all([point(id, other), point(other, id)])
+}
+
 /** Installs pcs on these hosts, and lets host 1 manage them. */
 export async function installPcs(ids: readonly number[]): Promise<void> {
   const install = `apt install --no-install-recommends pcs pacemaker pacemaker-cli-utils pacemaker-cli-utils
