@@ -95,7 +95,7 @@ test('a command that fails after its first change is in doubt', async () => {
 })
 
 for (const group of ['members', 'cluster'])
-  test(`\`${group} remove\` outlasts a slow round that it has caused`, async () => {
+  test(`\`${group} remove\` survives a slow round that it has caused`, async () => {
     let completed = 0
     for (let step = 1; ; step++) {
       await using cluster = await openCluster()
