@@ -18,6 +18,9 @@ import {
 
 const test = hostSuite('links')
 
+/** The time that an operator needs to read the advice. */
+const reactionMs = 30_000
+
 const readStatus = async (id: number): Promise<Status> =>
   JSON.parse((await host(id).exec('quorate status --json')).stdout)
 
@@ -46,7 +49,13 @@ async function followAdvice(tool: string): Promise<void> {
   // If each end advised its own stop, two operators would stop both.
   for (const line of [first, third]) match(line, /stop Corosync on node 3\b/)
   const commands = [...third.matchAll(/"(.*?)"/g)].map(([, command = '']) => command)
-  await host(3).run(commands.find((each) => each.includes(' stop ')) ?? 'false')
+  // The longer the rings have changed, the more often Pacemaker's stop hangs.
+  await sleep(reactionMs)
+  const stopped = host(3).run(commands.find((each) => each.includes(' stop ')) ?? 'false')
+  match(third, /more than a minute.*disconnect that host/)
+  if (await Promise.race([stopped.then(() => false), sleep(60_000, true, { ref: false })]))
+    await cluster.partition([[1, 2], [3]])
+  await stopped
 
   for (const id of [1, 2]) match(await untilStanding(id, 'silent'), /^Node 3 /)
   const { ring, leaseMs } = await readStatus(2)
@@ -118,5 +127,18 @@ test('pcs makes a cluster of three hosts', async () => {
 })
 
 test('the advice for a broken pair also works under pcs', () => followAdvice('pcs'))
+
+test('`status` and `doctor` give the same advice for a hung Corosync, and it works under Pacemaker', async () => {
+  await host(3).run('systemctl kill --signal=STOP corosync')
+  const line = await untilStanding(3, 'ring-unstable')
+  const [, command = 'false'] = /"(systemctl .*?)"/.exec((await host(3).exec('quorate doctor')).stdout) ?? []
+  match(line, `"${command}"`)
+  await host(3).run(command)
+  await untilReady()
+  await waitUntil(
+    async () => (await host(3).exec('crm_mon -1')).stdout.includes('Online: [ a b c ]'),
+    'Pacemaker',
+  )
+})
 
 test.run()

@@ -5,6 +5,7 @@ import { CorosyncError, corosyncServices, findDaemon } from '@quorate/corosync-f
 import {
   describeStrays,
   findOwnEntry,
+  hungCorosyncHint,
   isSandboxed,
   linkHint,
   listAdmissions,
@@ -172,7 +173,7 @@ function judgeDaemon(result: ToolRun): Verdict {
   if (result.end === 'hung')
     return failed(
       `Corosync runs, but has not responded in ${checkTimeoutMs / 1000} s`,
-      `Check the load of this host, and ${log}. If this lasts, run "systemctl restart corosync"`,
+      `Check the load of this host, and ${log}. If this lasts, ${hungCorosyncHint}`,
     )
   return failed(`Corosync cannot be used: ${readReason(result)}`, `Check the room in /dev/shm, and ${log}`)
 }

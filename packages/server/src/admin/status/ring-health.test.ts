@@ -64,6 +64,10 @@ test('both ends of a broken pair name each other and the same host to stop, and 
   match(await new Host(1).cutOff(2, 3).formRings(4), /stop Corosync on node 1 /)
 })
 
+test('the advice has a way out if the stop hangs, since Pacemaker needs a stable ring to stop', async () => {
+  match(await new Host(1).cutOff(3).formRings(4), /stop corosync".*more than a minute.*disconnect that host/)
+})
+
 test('the ring is stable again when no ring forms for a while, or when a host comes or goes', async () => {
   for (const cure of [(host: Host) => host.wait(9), (host: Host) => host.cutOff(3).wait(1)]) {
     const host = new Host(2)
@@ -81,7 +85,7 @@ test('a daemon that completes no ring does not respond, which is reported until 
     respond = resolve
   })
   is(await host.formRings(1), 'stable')
-  match(await host.formRings(4), /keeps forming new rings, or hangs.*status" on nodes 1, 3/)
+  match(await host.formRings(4), /keeps forming new rings, or hangs.*status" on nodes 1, 3.*KILL corosync/)
   respond()
   await host.wait(2)
   match(await host.formRings(0), /keeps forming new rings, which/)

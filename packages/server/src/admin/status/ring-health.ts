@@ -23,6 +23,12 @@ const downChecksMax = 5
 /** The time for three hosts with Corosync's defaults. It stands in until the replica knows the real value. */
 const defaultFailureDetectionMs = 8_030
 
+/**
+ * Advice for a Corosync that hangs. It continues a sentence. A restart alone would first stop Pacemaker, which waits
+ * for Corosync for up to 30 minutes.
+ */
+export const hungCorosyncHint = 'run "systemctl kill --signal=KILL corosync; systemctl restart corosync"'
+
 /** The node's other knowledge at a check. */
 export interface RingCheck {
   /** On the clock of `performance.now()`. */
@@ -114,7 +120,7 @@ export class RingHealth {
       return {
         code,
         message: `${symptom}. Two other hosts may be unable to reach each other`,
-        hint: `Run ${lookElsewhere}, which names a broken link. If there is none, ${isSilent ? 'restart Corosync here' : 'look for packet loss, or a host that pauses'}`,
+        hint: `Run ${lookElsewhere}, which names a broken link. If there is none, ${isSilent ? `${hungCorosyncHint} here` : 'look for packet loss, or a host that pauses'}`,
       }
     // Both ends of a pair must name the same host, or two operators would stop both. An end that misses several hosts
     // is the likely cause.
@@ -125,6 +131,7 @@ export class RingHealth {
       hint:
         `If Corosync does not run there, see ${lookElsewhere}. Otherwise check ${linkHint}. ` +
         `Until the link works, stop Corosync on node ${toStop} only: run "systemctl stop corosync" there. ` +
+        'If this takes more than a minute, as it can under Pacemaker, disconnect that host from all others. ' +
         'Stop at most one host, and none if the others would lack a majority. After the repair, run "systemctl start corosync", or under pcs "pcs cluster start"',
     }
   }

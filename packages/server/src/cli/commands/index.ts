@@ -16,6 +16,7 @@ import { tokenCommands } from './tokens.ts'
 import { upgradeCommands } from './upgrade.ts'
 
 export { linkHint, nameLinks, readLinks } from '../../admin/status/links.ts'
+export { hungCorosyncHint } from '../../admin/status/ring-health.ts'
 export { addConventions, findCommand } from '../command-line/conventions.ts'
 export { duration, durationUpTo } from '../command-line/duration.ts'
 export { describeStrays, isSandboxed, listAdmissions } from '../host/corosync-access.ts'
