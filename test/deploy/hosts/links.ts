@@ -2,6 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Status } from '@quorate/client'
+import { within } from '@quorate/corosync-ffi'
 import { equal, is, match, ok } from 'uvu/assert'
 import { waitUntil } from '../../support/wait-until.ts'
 import {
@@ -49,13 +50,11 @@ async function followAdvice(tool: string): Promise<void> {
   // If each end advised its own stop, two operators would stop both.
   for (const line of [first, third]) match(line, /stop Corosync on node 3\b/)
   const commands = [...third.matchAll(/"(.*?)"/g)].map(([, command = '']) => command)
-  // The longer the rings have changed, the more often Pacemaker's stop hangs.
-  await sleep(reactionMs)
-  const stopped = host(3).run(commands.find((each) => each.includes(' stop ')) ?? 'false')
   match(third, /more than a minute.*disconnect that host/)
-  if (await Promise.race([stopped.then(() => false), sleep(60_000, true, { ref: false })]))
-    await cluster.partition([[1, 2], [3]])
-  await stopped
+  await sleep(reactionMs)
+  // Pacemaker's stop hangs only in some runs.
+  const stopped = host(3).run(commands.find((each) => each.includes(' stop ')) ?? 'false')
+  await within(60_000, stopped, () => cluster.partition([[1, 2], [3]]).then(() => stopped))
 
   for (const id of [1, 2]) match(await untilStanding(id, 'silent'), /^Node 3 /)
   const { ring, leaseMs } = await readStatus(2)
