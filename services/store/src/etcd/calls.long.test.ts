@@ -3,6 +3,8 @@
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
@@ -231,6 +233,24 @@ test('unread answers cost a client its connection, and not the node its memory',
   for (let count = 0; count < 60; count++) greedy.open('KV/Range').send({ key })
   await once(greedy.session, 'close').catch(() => 'an error closes it, too')
   is((await client.ask('KV/Range', { key })).kvs[0].value.length, 1_000_000)
+})
+
+test('open calls keep their metadata in the heap, whose freed memory serves all other calls', async ({
+  group,
+}) => {
+  setFlagsFromString('--expose-gc')
+  const measureNativeStrings = (): number => {
+    runInNewContext('gc(); gc()')
+    const { external, arrayBuffers } = process.memoryUsage()
+    return external - arrayBuffers
+  }
+  using padded = new GrpcClient(group.url(1), { padding: 'x'.repeat(15_000) })
+  await padded.ask('KV/Range', { key })
+  const before = measureNativeStrings()
+  for (let count = 0; count < 90; count++) padded.open('KV/Put')
+  await padded.ask('KV/Range', { key })
+  const growth = measureNativeStrings() - before
+  ok(growth < 10 * 15_000, `${growth} bytes`)
 })
 
 test('a client that reads gets all its long responses, and keeps its watch', async ({ client }) => {

@@ -85,7 +85,7 @@ export class GrpcServer {
       }
       this.#connections.add(connection)
       socket.once('close', () => this.#connections.delete(connection))
-      session.on('stream', (stream, headers) => this.#accept(connection, stream, headers))
+      session.on('stream', (stream, headers) => this.#accept(connection, stream, copyToHeap(headers)))
     })
     this.#server.emit('connection', paced)
   }
@@ -232,6 +232,12 @@ export class GrpcServer {
       if (!isKnown && openedMs < beforeMs) socket.destroy()
   }
 }
+
+/**
+ * Node.js keeps the values of headers outside of the heap. The process keeps such memory once it is freed, and the heap
+ * cannot use it. So a flood of long headers would leave the node larger for good.
+ */
+const copyToHeap = (headers: IncomingHttpHeaders): IncomingHttpHeaders => JSON.parse(JSON.stringify(headers))
 
 const noSize: JsonSize = { bytes: 0, values: 0 }
 
