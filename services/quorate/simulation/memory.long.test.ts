@@ -1,6 +1,5 @@
-import { setFlagsFromString } from 'node:v8'
-import { runInNewContext } from 'node:vm'
 import { test } from 'uvu'
+import { collectGarbage } from '../../../test/support/collect-garbage.ts'
 import { waitUntil } from '../../../test/support/wait-until.ts'
 import { playScene } from './scene.ts'
 
@@ -12,9 +11,8 @@ test('a run leaves nothing in memory, so that one process can play thousands', a
       await scene.act(() => scene.client.part('ledger').submit.give())
       scene.cluster.kill(1)
     })
-  setFlagsFromString('--expose-gc')
   await waitUntil(() => {
-    runInNewContext('gc')()
+    collectGarbage()
     return runs.every((run) => run.deref() === undefined)
   })
 })

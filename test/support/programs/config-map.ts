@@ -2,8 +2,6 @@
 // `ConfigMap`.
 
 import { readdirSync } from 'node:fs'
-import { setFlagsFromString } from 'node:v8'
-import { runInNewContext } from 'node:vm'
 import {
   Cmap,
   type CmapChanges,
@@ -14,12 +12,10 @@ import {
   CorosyncError,
   type Tracking,
 } from '@quorate/cmap-config'
+import { collectGarbage } from '../collect-garbage.ts'
 import { configMapContract, type OpenedMap } from '../config-map-contract.ts'
 import { named, report, serve } from '../remote.ts'
 import { hangLimitMs } from '../wait-until.ts'
-
-setFlagsFromString('--expose-gc')
-const collectGarbage: () => void = runInNewContext('gc')
 
 const maps = new Map<string, Cmap>()
 const trackings = new Map<string, Tracking>()

@@ -1,10 +1,9 @@
 // Tests of live values that need no node. services/quorate/simulation/watch-scenarios.ts tests the rest.
 
 import { createServer } from 'node:http'
-import { setFlagsFromString } from 'node:v8'
-import { runInNewContext } from 'node:vm'
 import { test } from 'uvu'
 import { equal, is } from 'uvu/assert'
+import { collectGarbage } from '../../../../test/support/collect-garbage.ts'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { connect } from '../connect.ts'
 import type { ServiceTypes } from './calls.ts'
@@ -28,13 +27,11 @@ test('rows are typed as a map, and other arrays stay arrays', async () => {
 })
 
 test('a live value that nobody uses is freed, and one whose subscribe is kept is not', async () => {
-  setFlagsFromString('--expose-gc')
-  const collect: () => void = runInNewContext('gc')
   await using client = connect<Service>('http://127.0.0.1:1')
   const unused = new WeakRef(client.live.rows(1))
   const { subscribe } = client.live.rows(2)
   await waitUntil(() => {
-    collect()
+    collectGarbage()
     return unused.deref() === undefined
   }, 'the value is freed')
   is(client.live.rows(2).subscribe, subscribe)

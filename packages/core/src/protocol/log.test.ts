@@ -1,10 +1,9 @@
 // When the log in memory forgets entries, their memory is freed, and later entries keep their index.
 
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { setFlagsFromString } from 'node:v8'
-import { runInNewContext } from 'node:vm'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
+import { collectGarbage } from '../../../../test/support/collect-garbage.ts'
 import type { CommandsBody, EntryBody } from '../model/entry.ts'
 import type { Incarnation } from '../model/identity.ts'
 import { decodeBody, encodeBody } from '../wire/entry-bytes.ts'
@@ -19,17 +18,16 @@ function append(log: Log): WeakRef<Uint8Array> {
   return new WeakRef(payload)
 }
 
-async function collectGarbage(): Promise<void> {
+async function collectLater(): Promise<void> {
   await nextTurn()
-  setFlagsFromString('--expose-gc')
-  runInNewContext('gc')()
+  collectGarbage()
 }
 
 test('the memory of a forgotten payload is released, even if only a few are forgotten', async () => {
   const log = new Log()
   const payloads = [1, 2, 3].map(() => append(log))
   log.forget(2)
-  await collectGarbage()
+  await collectLater()
   assert.equal(
     payloads.map((payload) => payload.deref() !== undefined),
     [false, false, true],

@@ -1,10 +1,9 @@
 // `replica.history`: where it begins after a restart, a snapshot or a forced log, and how readers follow it.
 
 import { setImmediate as turn } from 'node:timers/promises'
-import { setFlagsFromString } from 'node:v8'
-import { runInNewContext } from 'node:vm'
 import { suite } from 'uvu'
 import { equal, is, ok, throws } from 'uvu/assert'
+import { collectGarbage } from '../../../../test/support/collect-garbage.ts'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { MemoryDisk } from '../in-process/memory-storage.ts'
 import type { HistoryBatch, HistoryRecord } from '../machine/history.ts'
@@ -127,9 +126,6 @@ test(
   }),
 )
 
-setFlagsFromString('--expose-gc')
-const collect = runInNewContext('gc') as () => void
-
 test(
   'a reader that has ended is freed, even if no further entry is applied',
   onOneNode(async (cluster) => {
@@ -143,7 +139,7 @@ test(
     }
     const [ended, open] = [follow(true), follow(false)]
     await turn()
-    collect()
+    collectGarbage()
     equal([ended.deref() === undefined, open.deref() === undefined], [true, false])
   }),
 )

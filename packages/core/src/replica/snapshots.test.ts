@@ -1,11 +1,10 @@
 // Snapshots that keep the log on a replica's disk short, and snapshots for joiners and backups.
 
-import { setFlagsFromString } from 'node:v8'
-import { runInNewContext } from 'node:vm'
 import { original } from 'immer'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { equal, is } from 'uvu/assert'
+import { collectGarbage } from '../../../../test/support/collect-garbage.ts'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { MemoryNetwork } from '../in-process/memory-network.ts'
 import { MemoryDisk } from '../in-process/memory-storage.ts'
@@ -62,9 +61,6 @@ test(
   }),
 )
 
-setFlagsFromString('--expose-gc')
-const collect = runInNewContext('gc') as () => void
-
 /** Loads copies of the entries, and notes them in `lent`, to see whether the replica frees them. */
 function lending(storage: Storage, lent: WeakRef<Uint8Array>[]): Storage {
   return {
@@ -89,7 +85,7 @@ test(
     const lent: WeakRef<Uint8Array>[] = []
     const replica = await cluster.open(1, { storage: lending(disk.open(), lent), ...small })
     await add(replica, 30)
-    collect()
+    collectGarbage()
     assert.ok(lent.length >= 20)
     assert.is(lent.filter((payload) => payload.deref() !== undefined).length, 0)
   }),

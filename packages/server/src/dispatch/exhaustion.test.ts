@@ -1,11 +1,10 @@
 // Through each adapter, clients try to use up a node's memory, its CPU time and its log.
 
-import { setFlagsFromString } from 'node:v8'
-import { runInNewContext } from 'node:vm'
 import { defineMachine } from '@quorate/core'
 import { suite } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
 import { z } from 'zod'
+import { collectGarbage } from '../../../../test/support/collect-garbage.ts'
 import { RawSocket } from '../../../../test/support/raw-socket.ts'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { defineService, operationsOf } from '../index.ts'
@@ -113,8 +112,7 @@ const senders = {
 const padded = { padding: Array(600).fill(JSON.parse('['.repeat(50) + ']'.repeat(50))) }
 
 function measureHeapMb(): number {
-  setFlagsFromString('--expose-gc')
-  runInNewContext('gc')()
+  collectGarbage()
   return process.memoryUsage().heapUsed / 2 ** 20
 }
 

@@ -1,14 +1,13 @@
 // Watches of rows and values that depend on their input and their caller, and what waiting calls keep alive.
 
 import { setImmediate as turn } from 'node:timers/promises'
-import { setFlagsFromString } from 'node:v8'
-import { runInNewContext } from 'node:vm'
 import { type Change, connect } from '@quorate/client'
 import { streamWindowBytes } from '@quorate/client/base'
 import { declareEvents, defineMachine, Table } from '@quorate/core'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
 import { z } from 'zod'
+import { collectGarbage } from '../../../../test/support/collect-garbage.ts'
 import { RawSocket } from '../../../../test/support/raw-socket.ts'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { patientLimits } from '../counter.test-support.ts'
@@ -303,8 +302,6 @@ test('a slow reader gets a consistent first list, even if that takes longer than
 })
 
 test('no stalled stream or waiting call keeps an old state alive', async ({ group, submit }) => {
-  setFlagsFromString('--expose-gc')
-  const collectGarbage = runInNewContext('gc') as () => void
   const { replica } = group.node(1)
   await using client = open(group)
   using socket = await RawSocket.open(group.url(1))

@@ -3,10 +3,9 @@
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { setFlagsFromString } from 'node:v8'
-import { runInNewContext } from 'node:vm'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
+import { collectGarbage } from '../../../../test/support/collect-garbage.ts'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { defaultConfig } from '../machine/config.ts'
 import { oneKey, withPrefix } from '../machine/state.ts'
@@ -238,9 +237,9 @@ test('unread answers cost a client its connection, and not the node its memory',
 test('open calls keep their metadata in the heap, whose freed memory serves all other calls', async ({
   group,
 }) => {
-  setFlagsFromString('--expose-gc')
   const measureNativeStrings = (): number => {
-    runInNewContext('gc(); gc()')
+    collectGarbage()
+    collectGarbage()
     const { external, arrayBuffers } = process.memoryUsage()
     return external - arrayBuffers
   }

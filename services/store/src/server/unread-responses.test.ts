@@ -3,12 +3,11 @@
 import { once } from 'node:events'
 import type { Server, ServerResponse } from 'node:http'
 import { connect, type Socket } from 'node:net'
-import { setFlagsFromString } from 'node:v8'
-import { runInNewContext } from 'node:vm'
 import { MemoryNetwork } from '@quorate/core'
 import { type OpenNode, openNode } from '@quorate/server'
 import { suite } from 'uvu'
 import { is } from 'uvu/assert'
+import { collectGarbage } from '../../../../test/support/collect-garbage.ts'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
 import type { StoreReplica, store } from '../machine/machine.ts'
 import { storeService } from './service.ts'
@@ -107,8 +106,6 @@ test('a stream that is not read keeps no old state in memory', async ({ node: { 
 
 /** Changes the state, and waits until the old one is no longer in memory. */
 async function untilForgotten(replica: StoreReplica): Promise<void> {
-  setFlagsFromString('--expose-gc')
-  const collectGarbage = runInNewContext('gc') as () => void
   const old = new WeakRef(replica.state.changes)
   await put(replica, 'another', 'x')
   await waitUntil(() => {

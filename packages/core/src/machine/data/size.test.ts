@@ -1,12 +1,8 @@
-import { setFlagsFromString } from 'node:v8'
-import { runInNewContext } from 'node:vm'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
+import { collectGarbage } from '../../../../../test/support/collect-garbage.ts'
 import { frozenCopy } from './frozen-copy.ts'
 import { estimateBytes, estimateGrowth } from './size.ts'
-
-setFlagsFromString('--expose-gc')
-const collect = runInNewContext('gc') as () => void
 
 const times = <T>(length: number, make: (place: number) => T): T[] =>
   Array.from({ length }, (_, place) => make(place))
@@ -36,7 +32,7 @@ const kept: unknown[] = []
 
 function usedBytes(): number {
   // V8 keeps unused hidden classes for two collections.
-  for (let count = 0; count < 3; count++) collect()
+  for (let count = 0; count < 3; count++) collectGarbage()
   return process.memoryUsage().heapUsed
 }
 

@@ -1,9 +1,8 @@
 // Tables in snapshots and digests: their bytes, their chunks, and how long old values stay in memory.
 
-import { setFlagsFromString } from 'node:v8'
-import { runInNewContext } from 'node:vm'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
+import { collectGarbage } from '../../../../../test/support/collect-garbage.ts'
 import { ChunkDecoder } from '../data/chunk-decoder.ts'
 import { ChunkEncoder } from '../data/chunk-encoder.ts'
 import { decode } from '../data/decode.ts'
@@ -19,9 +18,6 @@ import { internalsOf, Table } from './table.ts'
 import { copyRow, TableTree } from './table-tree.ts'
 
 const test = suite('tables in snapshots')
-
-setFlagsFromString('--expose-gc')
-const collect = runInNewContext('gc') as () => void
 
 const unlogged = { note: () => undefined }
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex')
@@ -195,7 +191,7 @@ test('the bytes of a packed value are released when the value is read', async ()
   const isHeld = async (): Promise<boolean> => {
     bytes = null
     await new Promise(setImmediate)
-    collect()
+    collectGarbage()
     return held.deref() !== undefined
   }
   assert.ok(await isHeld())
@@ -218,7 +214,7 @@ test('a replaced value is released once no snapshot needs it', async () => {
   let encoder: ChunkEncoder | null = office.replicated.captureSnapshot()
   replace()
   await new Promise(setImmediate)
-  collect()
+  collectGarbage()
   assert.ok(
     replaced.every((value) => value.deref() !== undefined),
     'a value was released that the snapshot still needs',
@@ -227,7 +223,7 @@ test('a replaced value is released once no snapshot needs it', async () => {
   encoder = null
   replace()
   await new Promise(setImmediate)
-  collect()
+  collectGarbage()
   assert.equal(
     replaced.map((value) => value.deref()),
     [undefined, undefined, undefined, undefined],

@@ -4,13 +4,12 @@ import { once } from 'node:events'
 import { get } from 'node:http'
 import { mock } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { setFlagsFromString } from 'node:v8'
-import { runInNewContext } from 'node:vm'
 import { connect } from '@quorate/client'
 import { defineMachine } from '@quorate/core'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
 import { z } from 'zod'
+import { collectGarbage } from '../../../../../test/support/collect-garbage.ts'
 import { countPolls } from '../../../../../test/support/count-polls.ts'
 import { RawSocket } from '../../../../../test/support/raw-socket.ts'
 import { waitUntil } from '../../../../../test/support/wait-until.ts'
@@ -256,9 +255,8 @@ test('health checks and unknown tokens leave the open reads to identities', asyn
 })
 
 test('a call that waits keeps only its own message in memory, and not its frame', async () => {
-  setFlagsFromString('--expose-gc')
   const measureHeap = (): number => {
-    runInNewContext('gc')()
+    collectGarbage()
     return process.memoryUsage().heapUsed
   }
   using socket = await RawSocket.open(group.url(1))

@@ -1,0 +1,9 @@
+// Lets a test measure memory, or see that an object is no longer referenced.
+
+import { setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
+
+setFlagsFromString('--expose-gc')
+
+/** Runs one full garbage collection. The process needs no option for it. */
+export const collectGarbage: () => void = runInNewContext('gc')
