@@ -51,6 +51,11 @@ export class StalledNode implements AsyncDisposable {
     return waitUntil(async () => (await this.ask('load')) < 0.1 && (await this.ask('load')) < 0.1)
   }
 
+  /** The request that fills the store still succeeds. Later puts are rejected, until a compaction has ended. */
+  untilStoreHasRoom(): Promise<void> {
+    return waitUntil(async () => !('alarms' in (await this.post<object>('/v3/maintenance/alarm', {}))))
+  }
+
   /** Sends a request of a well-behaved client, on a new connection. */
   async send(
     method: string,

@@ -275,6 +275,7 @@ async function play(node: StalledNode, each: Case): Promise<void> {
   let hasStalled = false
   const playRound = async (round: number, clients: readonly string[], calls: number): Promise<void> => {
     const more = await change(node, round)
+    await node.untilStoreHasRoom()
     for (const token of clients)
       await stall(node, kind, each.input && { ...each.input, ...more }, token, calls)
     await probe(node)
