@@ -79,14 +79,14 @@ sub leave {
   if (open(my $file, '<', $failure)) { unlink $failure; die scalar <$file> }
   # The service drains while Corosync still runs.
   system('systemctl', 'stop', 'quorate') == 0 or die "Cannot stop the service\n";
-  my $archive = eval {
-    my $archive = archive();
+  my $data = eval {
+    my $data = -e $storage ? 'Its data is in ' . archive() : 'It had no data';
     system('systemctl', 'disable', '--now', '--quiet', 'corosync') == 0 or die "Cannot stop Corosync\n";
-    # Without the key, the service does not start again.
+    # Without the key, the service does not start again. corosync.conf goes last: without it, the host has left.
     unlink $_ or $!{ENOENT} or die "Cannot delete $_: $!\n" for "$folder/authkey", $path;
-    $archive;
+    $data;
   };
-  return warn "This host has left its cluster. Its data is in $archive\n" if $archive;
+  return warn "This host has left its cluster. $data\n" if $data;
   my $problem = $@;
   if (open(my $file, '>', $failure)) { print $file $problem }
   system('systemctl', 'start', '--no-block', 'quorate');
@@ -99,6 +99,8 @@ sub obey {
   alarm 0;
   open(my $lock, '<', $private) or die "Cannot open $private: $!\n";
   flock $lock, LOCK_EX or die "Cannot lock $private: $!\n";
+  # The service and "quorate cluster join" may both ask to leave.
+  return if $request eq "leave\n" && !-e $path && $!{ENOENT};
   open(my $file, '<', $path) or die "Cannot read $path: $!\n";
   my $before = $conf = do { local $/; <$file> };
   $conf =~ /^# Managed by "quorate cluster"/m or die qq{"quorate cluster" does not manage $path\n};

@@ -2,7 +2,7 @@
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { test } from 'uvu'
@@ -95,13 +95,21 @@ test('the editor never touches a cluster that others manage', async () => {
 
 test('a host that leaves stops the service before Corosync, and keeps only an archive of its data', async () => {
   await using editor = await open()
-  await leaveCluster(editor.socket)
+  // The service and `cluster join` may both ask.
+  await Promise.all([1, 2].map(() => leaveCluster(editor.socket)))
   match(readFileSync(join(editor.folder, 'calls'), 'utf8'), /^stop quorate\ndisable .* corosync\n$/)
   equal(readdirSync(join(editor.folder, 'etc')), [])
   match(
     `${readdirSync(editor.folder).filter((name) => name.startsWith('data'))}`,
     /^data\.removed-\d{8}T\d{6}Z$/,
   )
+})
+
+test('a host without a data directory can leave', async () => {
+  await using editor = await open()
+  rmdirSync(join(editor.folder, 'data'))
+  await leaveCluster(editor.socket)
+  equal(readdirSync(join(editor.folder, 'etc')), [])
 })
 
 test.run()

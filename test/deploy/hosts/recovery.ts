@@ -79,6 +79,25 @@ test('`cluster remove` fails if the host cannot archive its data. After the fix,
   is(await greeting(3), 'hello')
 })
 
+test('a removed host can join again while it is still leaving', async () => {
+  await host(3).run('systemctl stop quorate corosync')
+  await host(1).run('quorate cluster remove c')
+  // This holds up the editor after it has archived the data, and before it deletes corosync.conf.
+  host(3).write(
+    '/usr/local/bin/systemctl',
+    '#!/bin/sh\nwhile [ "$1" = disable -a -e "$0" ]; do sleep 0.1; done; exec /usr/bin/systemctl "$@"',
+  )
+  await host(3).run(`chmod +x /usr/local/bin/systemctl; systemctl start --no-block corosync quorate
+    while [ -e /var/lib/quorate/storage ]; do sleep 0.1; done`)
+  const joined = host(3).exec(await invite(1))
+  // The service has started the first editor, and `join` starts the second.
+  await host(3).run(`until [ $(systemctl list-units --no-legend 'quorate-nodelist@*' | wc -l) -ge 2 ]
+    do sleep 0.1; done; rm /usr/local/bin/systemctl`)
+  const { code, stderr } = await joined
+  is(code, 0, stderr)
+  is(await greeting(3), 'hello')
+})
+
 test('`doctor` names a changed address, and cluster.md brings the host back', async () => {
   const neighbour = 'ip neighbour replace 10.0.0.13 lladdr 02:00:00:00:00:03 dev eth0'
   const change = `ip address flush dev eth0; ip address add 10.0.0.13/24 dev eth0

@@ -164,8 +164,9 @@ export async function join({ url, token, addresses: given, ca }: JoinOptions, io
   )
 
   // A host that was removed while it was down still has the data of its old node, which the new one cannot use.
+  // Its service may be leaving right now. So only corosync.conf decides, which the editor deletes last.
   const listed = listValues(`${readIfExists(hostPaths.conf)}`, /nodeid/).map(Number)
-  if (hasData() && !listed.includes(node) && listed.some((each) => changes.removed.includes(each))) {
+  if (!listed.includes(node) && listed.some((each) => changes.removed.includes(each))) {
     io.problem('This host was removed from the cluster. Archiving its old data ...')
     await whileWaiting(io, 'the old node to stop', leaveCluster(hostPaths.editor, io.signal))
   }
