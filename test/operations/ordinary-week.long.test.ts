@@ -5,7 +5,6 @@ import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Page, SessionInfo, Status } from '@quorate/client'
 import { JobClient, type RunInfo } from '@quorate/client'
@@ -22,7 +21,7 @@ const quorate = [...process.execArgv, 'services/quorate/src/main.ts']
 const timeouts = { responseTimeoutMs: hangLimitMs, deadlineMs: hangLimitMs }
 
 let cluster: CorosyncCluster
-const services = new Map<number, { readonly child: ChildProcess; readonly log: Promise<string> }>()
+const services = new Map<number, { readonly child: ChildProcess; log: string }>()
 
 const socketOf = (nodeid: number): string => join(folder, `${nodeid}.socket`)
 const jobClient = (nodeid: number): JobClient =>
@@ -61,17 +60,27 @@ function start(nodeid: number, ...more: string[]): void {
   ]
   const child = cluster.node(nodeid).spawn(process.execPath, [...quorate, 'serve', ...options])
   child.stderr.pipe(process.stderr, { end: false })
-  services.set(nodeid, { child, log: text(child.stdout) })
+  const service = { child, log: '' }
+  child.stdout.setEncoding('utf8').on('data', (text) => {
+    service.log += text
+  })
+  services.set(nodeid, service)
 }
 
 /** Stops a node as systemd does. Returns its log. */
 async function stop(nodeid: number): Promise<string> {
-  const { child, log } = services.get(nodeid) ?? { child: null }
-  ok(child)
-  child.kill('SIGTERM')
-  equal(await once(child, 'exit'), [0, null])
-  return log
+  const service = services.get(nodeid)
+  ok(service)
+  service.child.kill('SIGTERM')
+  equal(await once(service.child, 'close'), [0, null])
+  return service.log
 }
+
+/** Returns the logs of all nodes and their daemons, without the audit. */
+const readLogs = (): string =>
+  [...services]
+    .map(([id, { log }]) => `Node ${id}:\n${log.replaceAll(/.*"audit".*\n/g, '')}${cluster.node(id).log()}`)
+    .join('\n')
 
 async function runsOf(nodeid: number, prefix: string): Promise<RunInfo[]> {
   await using client = jobClient(nodeid)
@@ -141,6 +150,13 @@ test('a dead host ends no work on the others, before and after a reload to a lon
 
   const sessions = async () =>
     (await get<Page<SessionInfo>>(2, '/queries/locks/sessions')).items.filter(({ requests }) => requests > 0)
+  const checkNothingLost = async (step: string): Promise<void> => {
+    const ended = (await runsOf(2, 'work-')).filter(({ endedMs }) => endedMs)
+    const lost = count + count / 2 - (await sessions()).length
+    if (lost === 0 && ended.length === 0) return
+    const summary = `After ${step}, ${lost} sessions and ${ended.length} runs have ended`
+    throw new Error([summary, JSON.stringify(ended), messages.join(''), readLogs()].join('\n'))
+  }
   const loseHost = async (): Promise<void> => {
     await cluster.partition([[2, 3]])
     // A command that begins now, as from cron, waits for the group.
@@ -149,16 +165,15 @@ test('a dead host ends no work on the others, before and after a reload to a lon
     const saved = cluster.node(2).exec(process.execPath, [...quorate, ...backup])
     await cluster.waitForRing([2, 3])
     for (const { code, stderr } of await Promise.all([late, saved]))
-      equal([code, stderr.replaceAll(/^(quorate: )?Waiting for .*\n/gm, '')], [0, ''])
+      equal([code, stderr.replaceAll(/^(quorate: )?Waiting for .*\n/gm, '')], [0, ''], readLogs())
     const { clusterTimeMs } = await get<Status>(2, '/queries/admin/status')
     await waitUntil(
       async () => (await sessions()).every(({ expiresAtMs, ttlMs }) => expiresAtMs - ttlMs > clusterTimeMs),
       'each session was renewed, or has ended',
     )
-    const ended = (await runsOf(2, 'work-')).filter(({ endedMs }) => endedMs)
-    is((await sessions()).length, count + count / 2, JSON.stringify({ messages, ended }))
-    await cluster.heal()
+    await checkNothingLost('the loss of a host').finally(() => cluster.heal())
     await untilReady(2)
+    await checkNothingLost('the return of the host')
   }
   await loseHost()
 
@@ -168,6 +183,7 @@ test('a dead host ends no work on the others, before and after a reload to a lon
     async () => (await sessions()).every(({ ttlMs }) => ttlMs === 65_575),
     'all sessions have the new default',
   )
+  await checkNothingLost('the reload')
   await loseHost()
 
   open('end')
