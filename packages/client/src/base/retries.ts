@@ -34,6 +34,8 @@ export class Retries {
   readonly #silent: Attempt[] = []
   /** The nodes that seem to be stalled, with the time until which the last sign of it counts. */
   readonly #stalled = new Map<Node, number>()
+  /** True once a stalled node has said that it has no majority. The handshake's time counts from then. */
+  #hasSeenHandshake = false
   #rejection: ServiceError | undefined
 
   /** True if a node has waited for its group in vain. A node without a majority rejects requests immediately instead. */
@@ -55,7 +57,10 @@ export class Retries {
       result instanceof NoResponse
         ? result.mayHaveApplied && mayBeCutShort
         : result.status === 504 || code === 'deadline-exceeded'
-    if (isWaiting) this.#stalled.set(node, nowMs + handshakeMs)
+    const startsHandshake =
+      !isWaiting && code === 'no-quorum' && this.#stalled.has(node) && !this.#hasSeenHandshake
+    this.#hasSeenHandshake ||= startsHandshake
+    if (isWaiting || startsHandshake) this.#stalled.set(node, nowMs + handshakeMs)
     // After a stall, no node has a majority until the handshake has ended. And a balancer may have chosen the dead node.
     else if ((code ? code !== 'no-quorum' : !this.#rejection) || nowMs >= (this.#stalled.get(node) ?? 0))
       this.#stalled.delete(node)
