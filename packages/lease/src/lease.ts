@@ -29,8 +29,12 @@ export interface Expiry {
   leftMs(): number
   /** The signal fires this long before the lease expires, so that the holder has time to stop. */
   readonly graceMs: number
-  /** Returns the reason with which the signal fires if the lease runs out. */
-  reason(): Error
+  /**
+   * Returns the reason with which the signal fires if the lease runs out.
+   *
+   * @param lateMs how long ago the signal was due. A long time means that this process was not running
+   */
+  reason(lateMs: number): Error
 }
 
 /** The part of a replica's clock that a lease needs. */
@@ -125,7 +129,10 @@ export class Lease implements HeldLease, Disposable {
     const { expiry } = this.#options
     const fired = this.#outer.find(({ aborted }) => aborted)
     if (fired !== undefined) this.end(fired.reason)
-    else if (expiry !== undefined && expiry.leftMs() <= expiry.graceMs) this.end(expiry.reason())
+    else if (expiry !== undefined) {
+      const lateMs = expiry.graceMs - expiry.leftMs()
+      if (lateMs >= 0) this.end(expiry.reason(lateMs))
+    }
   }
 
   /** A renewal does not change the timer. If the timer fires too early, it is set again. */

@@ -204,6 +204,28 @@ export const scenarios: Readonly<Record<string, () => Promise<void>>> = {
     },
   ),
 
+  'a call waits out a slow handshake after a stall, whenever the stall ends': scenario(
+    [20_000, 21_000, 22_000, 23_000].map((failureDetectionMs) => ({ failureDetectionMs })),
+    async (scene) => {
+      const { cluster } = scene
+      const [dead, , live] = scene.options.urls
+      const excluded = cluster.powerOff(1)
+      const outcomes = [[live], [dead, live], scene.options.urls].flatMap((urls) => {
+        const options = { ...scene.options, urls: urls as string[] }
+        return [
+          scene.attempt(() => new StoreClient(options).get('a')),
+          scene.attempt(() => new StoreClient(options).put('a', '1')),
+          scene.attempt(() => new LockClient(options).openSession()),
+        ]
+      })
+      await excluded
+      cluster.pause(2)
+      await cluster.clock.advance(4_500)
+      cluster.continue(2)
+      assert.deepEqual(await Promise.all(outcomes), Array(9).fill('ok'))
+    },
+  ),
+
   'a call waits out a stall, while other calls take it from node to node': scenario(once, async (scene) => {
     const nodes = new Nodes(scene.options.urls, scene.options)
     void scene.cluster.stall(20_000)
@@ -380,6 +402,27 @@ export const scenarios: Readonly<Record<string, () => Promise<void>>> = {
       scene.process.pause()
       await cluster.until('the session expires', () => !scene.state.locks.sessions.has(session.id))
       assert.ok(session.safeUntilMs <= performance.now(), 'The lease lasts longer than the session')
+    },
+  ),
+
+  'a lost session blames the pause of its process, or else the nodes that have failed': scenario(
+    bothChannels,
+    async (scene) => {
+      const { cluster, process } = scene
+      const session = await openSession(scene)
+      await cluster.powerOff(1)
+      await cluster.clock.advance(30_000)
+      process.pause()
+      await cluster.clock.advance(30_000)
+      process.continue(cluster.random)
+      await cluster.until('the session ends', () => session.signal.aborted)
+      assert.match(
+        session.signal.reason.message,
+        /its locks\. This process was probably paused or overloaded/,
+      )
+      const next = await openSession(scene)
+      await cluster.stall(30_000)
+      assert.match(next.signal.reason.message, /its locks\. http:.*no response/)
     },
   ),
 

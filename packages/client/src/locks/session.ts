@@ -40,9 +40,16 @@ export interface SessionOptions {
 
 export type CampaignOptions = Pick<AcquireOptions, 'waitMs' | 'signal'>
 
-/** Shown if the lease ran out although no node had a problem. */
-const pausedHint =
-  'All nodes that were asked have responded, so this process was probably paused or overloaded'
+/** A process that notices the end of its lease more than this many milliseconds late was not running. */
+const pauseMsMin = 1_000
+
+/** @param lateMs how long after the end of the lease this process has noticed it */
+function describeLoss(problems: string, lateMs: number): string {
+  // After a pause, the problems of the nodes are old, or caused by the pause.
+  const isPaused = lateMs > pauseMsMin || problems === ''
+  const cause = isPaused ? 'This process was probably paused or overloaded' : problems
+  return `No node has confirmed the session in time, so others may get its locks. ${cause}`
+}
 
 /**
  * Returns how long the attempts to open a session use the same id, in milliseconds. Attempts with the same id open only
@@ -99,9 +106,8 @@ export class Session implements AsyncDisposable {
 
   private constructor(calls: LockCalls, id: string, opening: Opening) {
     const { sentAtMs, ttlMs, graceMs } = opening
-    const message = 'No node has confirmed the session in time, so others may get its locks'
-    const reason = () =>
-      new ServiceError('session-ended', `${message}. ${calls.nodes.problems || pausedHint}`)
+    const reason = (lateMs: number) =>
+      new ServiceError('session-ended', describeLoss(calls.nodes.problems, lateMs))
     this.id = id
     this.graceMs = graceMs
     this.#commands = new Commands(calls, new RenewableLease(sentAtMs + ttlMs, { graceMs, reason }), id)
