@@ -18,6 +18,7 @@ import {
   transcript,
   waitForLines,
 } from '../support/programs/cpg-client.ts'
+import { waitUntil } from '../support/wait-until.ts'
 
 const test = clusterTest('membership')
 
@@ -37,7 +38,20 @@ async function trackQuorum(nodeid: number, group: string): Promise<void> {
 const counts = (group: string, nodeids: readonly number[]): number[] =>
   nodeids.map((nodeid) => transcript(program(nodeid), group).length)
 
-const changes = (lines: readonly string[]): string[] => lines.filter((line) => /^(confchg|totem)/.test(line))
+/** Returns the changes of membership. Corosync may form a ring again right away, which counts as one change. */
+const changes = (lines: readonly string[]): string[] =>
+  lines.filter((line) => /^(confchg|totem)/.test(line)).filter((line, at, kept) => line !== kept[at - 1])
+
+/** Waits until all programs have received all events of one ring of three nodes. Its quorum notification comes last. */
+const untilMerged = (): Promise<void> =>
+  waitUntil(() => {
+    const last = programs.flatMap((each) => [
+      eventsOf(each, 'totem', 'g').at(-1),
+      eventsOf(each, 'quorum', 'g').at(-1),
+    ])
+    const rings = new Set(last.map((event) => `${event?.ring.nodeid}.${event?.ring.seq}`))
+    return rings.size === 1
+  }, 'all programs know the same ring')
 
 test('three nodes run a program each', async () => {
   cluster = await CorosyncCluster.start({ nodes: 3 })
@@ -107,10 +121,9 @@ test('a merge reports the members of the other side with NODEUP and the same pid
   await waitForLines(program(3), 'g', ['confchg 3 -3 PROCDOWN'])
   const from = counts('g', all)
   await cluster.heal()
-  const majority = await waitForLines(program(1), 'g', ['quorum 1 2 3 yes', 'totem 1 2 3'], from[0])
-  equal(changes(majority).slice(-2), ['confchg 1 2 3 +3 NODEUP', 'totem 1 2 3'])
-  const back = await waitForLines(program(3), 'g', ['quorum 1 2 3 yes', 'totem 1 2 3'], from[2])
-  equal(changes(back).at(-1), 'totem 1 2 3')
+  await untilMerged()
+  equal(changes(transcript(program(1), 'g', from[0])).slice(-2), ['confchg 1 2 3 +3 NODEUP', 'totem 1 2 3'])
+  equal(changes(transcript(program(3), 'g', from[2])).at(-1), 'totem 1 2 3')
   const joined = eventsOf(program(3), 'confchg', 'g').at(-1)?.joined ?? []
   equal([...joined].map(({ pid }) => pid).sort(), [program(1).pid, program(2).pid].sort())
   ok(joined.every(({ reason }) => reason === 'NODEUP'))
@@ -140,10 +153,9 @@ test('a nodelist notification says who came and left, and precedes the quorum no
     const nodelist = eventsOf(program(1), 'nodelist', 'g').find(({ ring }) => ring.seq === quorum.ring.seq)
     if (nodelist !== undefined) ok(events.indexOf(nodelist) < events.indexOf(quorum))
   }
-  const changesOfNodes = eventsOf(program(1), 'nodelist', 'g').map(({ joined, left }) => [
-    [...joined],
-    [...left],
-  ])
+  const changesOfNodes = eventsOf(program(1), 'nodelist', 'g')
+    .filter(({ joined, left }) => joined.length + left.length > 0)
+    .map(({ joined, left }) => [[...joined], [...left]])
   equal(changesOfNodes.slice(-2), [
     [[], [3]],
     [[3], []],
@@ -154,14 +166,15 @@ test('a paused daemon is expelled, and returns as after a partition', async () =
   const from = counts('g', all)
   await cluster.node(3).daemon.kill('SIGSTOP')
   await waitForLines(program(1), 'g', ['totem 1 2'], from[0])
-  equal(transcript(program(3), 'g', from[2]), [], 'its programs receive nothing meanwhile')
+  const meanwhile = transcript(program(3), 'g', from[2])
   await cluster.node(3).daemon.kill('SIGCONT')
-  await waitForLines(program(1), 'g', ['quorum 1 2 3 yes', 'totem 1 2 3'], from[0])
+  equal(meanwhile, [], 'its programs receive nothing meanwhile')
+  await untilMerged()
   // Rings with the same members may come and go in between.
   const seen = changes(transcript(program(1), 'g', from[0]))
   equal(seen.slice(0, 2), ['confchg 1 2 -3 NODEDOWN', 'totem 1 2'])
   equal(seen.slice(-2), ['confchg 1 2 3 +3 NODEUP', 'totem 1 2 3'])
-  const back = changes(await waitForLines(program(3), 'g', ['totem 1 2 3'], from[2]))
+  const back = changes(transcript(program(3), 'g', from[2]))
   is(back.at(-1), 'totem 1 2 3')
   is(back[0], 'confchg 3 -1 NODEDOWN -2 NODEDOWN')
 })
@@ -169,7 +182,7 @@ test('a paused daemon is expelled, and returns as after a partition', async () =
 test('a normal shutdown of a daemon causes PROCDOWN for its programs, and then only a totem confchg', async () => {
   const from = counts('g', all)
   await cluster.node(2).daemon.stop()
-  await waitForLines(program(1), 'g', ['totem 1 3'], from[0])
+  await waitForLines(program(1), 'g', ['totem 1 3', 'quorum 1 3 yes'], from[0])
   equal(changes(transcript(program(1), 'g', from[0])), ['confchg 1 3 -2 PROCDOWN', 'totem 1 3'])
   await waitForLines(program(2), 'g', ['down'], from[1])
   is(await program(2).call('get', 'g', 'open'), false)

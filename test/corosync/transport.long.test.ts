@@ -5,6 +5,7 @@ import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import type { Readable } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { isDeepStrictEqual } from 'node:util'
 import type { Member, View } from '@quorate/core'
 import type { TransportEvent } from '@quorate/core/ports'
 import { CorosyncCluster } from '@quorate/testkit'
@@ -224,9 +225,11 @@ test('a daemon that was paused until it was expelled returns to the view of all 
       nodesNow(events) === '1,2,3' && views(events).at(-1)?.cause === 'ring'
     await remote.waitFor('a view of all three nodes', back)
   }
-  const rings = remotes.map((remote) => views(remote.events).at(-1)?.ring)
-  assert.equal(rings[1], rings[0])
-  assert.equal(rings[2], rings[0])
+  // Corosync may form the ring again right away.
+  await waitUntil(() => {
+    const [first, ...others] = remotes.map((remote) => views(remote.events).at(-1)?.ring)
+    return others.every((ring) => isDeepStrictEqual(ring, first))
+  }, 'all members have the same ring')
   await Promise.all(remotes.map((remote, stream) => remote.call('stream', stream, 100, 64)))
   for (const remote of remotes)
     await waitUntil(async () => (await remote.call<Summary>('summary')).delivered >= 300)
