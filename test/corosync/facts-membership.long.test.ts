@@ -40,7 +40,9 @@ const counts = (group: string, nodeids: readonly number[]): number[] =>
 
 /** Returns the changes of membership. Corosync may form a ring again right away, which counts as one change. */
 const changes = (lines: readonly string[]): string[] =>
-  lines.filter((line) => /^(confchg|totem)/.test(line)).filter((line, at, kept) => line !== kept[at - 1])
+  lines
+    .filter((line) => /^(confchg|totem)/.test(line))
+    .filter((line, at, kept) => line.startsWith('confchg') || line !== kept[at - 1])
 
 /** Waits until all programs have received all events of one ring of three nodes. Its quorum notification comes last. */
 const untilMerged = (): Promise<void> =>
