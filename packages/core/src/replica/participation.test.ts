@@ -75,6 +75,13 @@ test('an obstacle is cleared once the replica catches up', () => {
   assert.is(participation.obstacle, null)
 })
 
+test('an obstacle is cleared once the replica adopts an epoch, even if the epoch cannot commit yet', () => {
+  const { participation } = setUp()
+  participation.notice({ notice: 'obstacle', obstacle })
+  participation.notice(adopted)
+  assert.is(participation.obstacle, null)
+})
+
 test('after a log was archived, `primary` is not published before the first entry of the next epoch is applied', () => {
   const { participation, published } = setUp()
   participation.view(view)

@@ -99,6 +99,7 @@ export class Participation {
     const { publish } = this.#options
     if (notice.notice === 'adopted') {
       this.#base = notice.base
+      this.obstacle = null
       // Nothing is left to fetch. The grace period starts again, so that the group has time to commit the epoch's first
       // entry.
       if (this.catchingUp !== null && this.#graceBeganMs !== null) this.#beginGrace()
