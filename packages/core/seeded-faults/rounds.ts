@@ -66,7 +66,7 @@ export const faultsInRounds = {
     text: 'raiseCollectionTimeout(state, 2 * state.collectionMs)',
     also: {
       file: 'protocol/round/coordinator.ts',
-      text: 'if (state.causedRounds === 1)',
+      text: 'if (state.causedRounds === 1 || isUrgent)',
       becomes: 'if (state.causedRounds > 0)',
     },
   },
@@ -132,7 +132,7 @@ export const faultsInRounds = {
     rule: 'R5.14',
     fault: 'A PROMISE that comes after the INSTALL starts no new round.',
     file: 'protocol/round/coordinator.ts',
-    text: 'else if (mayCount(state, round, from)) startCausedRound(state)',
+    text: 'else if (mayCount(state, round, from)) startCausedRound(state, round.install)',
   },
   'refuse-ignored': {
     rule: 'R5.14',

@@ -3,7 +3,7 @@
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { defaultReplicaTimeouts } from '../../model/limits-and-timeouts.ts'
-import { Ensemble, type Protocol } from '../ensemble.test-support.ts'
+import { count, Ensemble, type Protocol, withNode3Behind } from '../ensemble.test-support.ts'
 import { testRule } from '../test-rule.test-support.ts'
 import { rankOf } from './takeover.ts'
 
@@ -98,6 +98,48 @@ test('a postponed round is cancelled when the coordinator promises a higher ball
   ensemble.inject(1, 2, ensemble.prepareFor(1, 2))
   assert.is(state.delayedRoundMs, null)
 })
+
+/** Starts a view in which node 3 cannot catch up, and the first `lateRounds` rounds end without node 2's PROMISE. */
+function withLateVoter(lateRounds: number): Ensemble {
+  const ensemble = withNode3Behind()
+  const late = new Set<number>()
+  ensemble.lose = (_, from, message) => {
+    if (message.type === 'prepare' && late.size < lateRounds) late.add(message.ballot.number)
+    if (message.type === 'promise') return from === 2 && late.has(message.ballot.number)
+    return message.type === 'fetch' && from === 3
+  }
+  ensemble.view([1, 2, 3])
+  return ensemble
+}
+
+test('a round is not postponed while the epoch needs a joiner to commit', () => {
+  const ensemble = withLateVoter(2)
+  ensemble.submit(1, 'i')
+  ensemble.pass(3 * defaultReplicaTimeouts.collectionMs + 10)
+  assert.is(ensemble.words(2), 'a b c d e f g h i')
+})
+
+test('at the longest collection timeout, rounds are postponed again, so that the joiner gets time', () => {
+  const ensemble = withLateVoter(Number.POSITIVE_INFINITY)
+  ensemble.pass(4 * defaultReplicaTimeouts.collectionMsMax)
+  // The timeouts of these rounds are 50, 100, 200, 400 and 800 ms.
+  assert.is(count(ensemble.takeTranscript(), '1: prepare'), 5)
+  assert.ok(ensemble.actor(1).state.delayedRoundMs)
+})
+
+for (const other of ['blank', 'intact'])
+  test(`a coordinator reports no obstacle while its own PROMISE is late, and node 3 is ${other}`, () => {
+    const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)
+    if (other === 'blank') ensemble.restartBlank(3)
+    ensemble.actor(1).slow = true
+    ensemble.view([1, 3])
+    ensemble.pass(60)
+    assert.is(ensemble.actor(1).obstacle, 'none')
+    ensemble.actor(1).slow = false
+    ensemble.sync(1)
+    ensemble.deliver()
+    assert.is(ensemble.actor(1).obstacle, other === 'blank' ? 'no-quorum' : 'none')
+  })
 
 test('a PREPARE with another ring or from outside the view is ignored', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3, 4)

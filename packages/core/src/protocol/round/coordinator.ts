@@ -7,6 +7,7 @@ import { allVoters, type GroupId, isQuorum, type VoterSet } from '../../model/gr
 import type { Member, Process } from '../../model/identity.ts'
 import { type AgreedVersions, noVersions } from '../../model/versions.ts'
 import type { Install, PromiseMessage, Refuse } from '../../wire/messages.ts'
+import { isEnough } from '../counting.ts'
 import type { Force } from '../input.ts'
 import { notify, type Obstacle, reportObstacle, send } from '../output.ts'
 import { memberKey, type PrepareResponse, type RoundState, type State, type ViewState } from '../state.ts'
@@ -64,13 +65,23 @@ export function doubleCollectionTimeout(state: State): void {
 
 /**
  * Starts a round because of a late PROMISE or a REFUSE. The first such round in a view starts immediately. Later ones
- * are postponed (R5.7).
+ * are postponed, unless the epoch cannot commit meanwhile and a longer timeout may help (R5.7).
  */
-function startCausedRound(state: State): void {
+function startCausedRound(state: State, install: Install): void {
+  const isUrgent = needsJoiner(install) && state.collectionMs < state.timeouts.collectionMsMax
   doubleCollectionTimeout(state)
   state.causedRounds += 1
-  if (state.causedRounds === 1) startRound(state)
+  if (state.causedRounds === 1 || isUrgent) startRound(state)
   else state.delayedRoundMs ??= state.lastInstallMs + causedRoundCollections * state.collectionMs
+}
+
+/** Whether an epoch can commit only after one of its voters has caught up. */
+function needsJoiner(install: Install): boolean {
+  const { participants, donors } = install
+  const current = participants.filter(
+    ({ role, incarnation }) => role === 'voter' && donors.includes(incarnation),
+  )
+  return !isEnough(install, (nodeid) => current.some((each) => each.nodeid === nodeid))
 }
 
 /** Notes a PROMISE (R5.10). If this replica coordinates the round, the PROMISE may decide it, or cause the next one. */
@@ -86,7 +97,7 @@ export function onPromise(state: State, from: Process, promise: PromiseMessage):
   if (round === null || !sameBallot(round.ballot, promise.ballot)) return
   round.promises.set(memberKey(from), { from, promise, atMs: state.nowMs })
   if (round.install === null) decide(state)
-  else if (mayCount(state, round, from)) startCausedRound(state)
+  else if (mayCount(state, round, from)) startCausedRound(state, round.install)
 }
 
 /** True if the sender of a late PROMISE or a REFUSE might count in another round. */
@@ -115,7 +126,7 @@ export function onRefuse(state: State, from: Process, refusal: Refuse): void {
   if (stranger) noteStranger(state, from, refusal)
   if (stranger) meetStranger(state, refusal)
   else if (mayCount(state, round, from)) {
-    if (round.install !== null) startCausedRound(state)
+    if (round.install !== null) startCausedRound(state, round.install)
     else startRound(state)
   }
 }
@@ -179,7 +190,9 @@ function install(
   const attendance = attendanceOf(round, view, voters, responses)
   const verdict = judgeView(attendance)
   if (verdict.primary === 'no') {
-    reportObstacle(state, leftOut ?? explainMissing(deciding, verdict.obstacle))
+    // Without its own PROMISE, this replica would name itself as missing, or take its group for a new one.
+    if (round.promises.has(memberKey(state.self)))
+      reportObstacle(state, leftOut ?? explainMissing(deciding, verdict.obstacle))
     return
   }
   const base = verdict.bootstrap ? beginning : chosenBase(state, attendance)
