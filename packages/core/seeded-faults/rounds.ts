@@ -23,7 +23,7 @@ export const faultsInRounds = {
     file: 'protocol/round/view.ts',
     text: "leaveEpoch(state, 'delivered-here')",
     becomes: `if (JSON.stringify(state.view?.members) === JSON.stringify(members)) {
-    state.view = { members, ring, nodeids, strangers: new Map() }
+    state.view = { members, ring, nodeids, claims: new Map() }
     return
   }
   leaveEpoch(state, 'delivered-here')`,
@@ -303,8 +303,8 @@ export const faultsInRounds = {
     rule: 'R5.30',
     fault: 'A forced round does not start a new generation.',
     file: 'protocol/round/coordinator.ts',
-    text: 'force === null ? generation : ballot',
-    becomes: 'generation',
+    text: 'if (force === null) return continued',
+    becomes: 'return continued',
   },
   'force-forgotten': {
     rule: 'R5.30',
@@ -337,6 +337,49 @@ export const faultsInRounds = {
     becomes: `if (!mayAccept(state, install)) return
     if (!hasBase(state, install)) archiveState(state, install)
     accept(state, install)`,
+  },
+  'highest-generation-wins': {
+    rule: 'R5.50',
+    fault:
+      'A generation replaces every generation with a lower ballot, even one that its operator never saw.',
+    file: 'protocol/round/generations.ts',
+    text: '!isForced(earlier) || later',
+    becomes: 'true || later',
+  },
+  'only-parent-generation': {
+    rule: 'R5.50',
+    fault: 'A generation forgets what its parents have replaced.',
+    file: 'protocol/round/generations.ts',
+    text: ', ...ancestors]',
+    becomes: ']',
+  },
+  'siblings-share-rounds': {
+    rule: 'R5.51',
+    fault: 'In a split view, the rounds of one generation interrupt the others.',
+    file: 'protocol/round/siblings.ts',
+    text: '!isOwn && isSplit(state)',
+    becomes: 'false',
+  },
+  'sibling-resumes': {
+    rule: 'R5.52',
+    fault: 'An abandoned generation starts to serve again beside its sibling.',
+    file: 'protocol/round/siblings.ts',
+    text: 'isSide && responses.some(hasKeptRunning)',
+    becomes: 'isSide',
+  },
+  'sibling-not-awaited': {
+    rule: 'R5.52',
+    fault: 'An abandoned generation starts to serve again if its sibling responds late.',
+    file: 'protocol/round/coordinator.ts',
+    text: ' || awaitsSiblings(state, round)',
+    becomes: '',
+  },
+  'sibling-not-replaced': {
+    rule: 'R5.53',
+    fault: "The operator's choice replaces only the chosen generation.",
+    file: 'protocol/round/coordinator.ts',
+    text: '[continued, ...parents]',
+    becomes: '[continued]',
   },
   'unable-counted': {
     rule: 'R5.33',

@@ -32,7 +32,7 @@ export function numberedRecord(number: number): StorageRecord {
   const process = { nodeid: 1, pid: 2 ** 32 - 1, incarnation }
   return {
     storeId: (2 ** 53 - 1) as StoreId,
-    group: { random: 2 ** 53 - 2, generation: ballot },
+    group: { random: 2 ** 53 - 2, generation: ballot, replaced: [] },
     voters: { nodeids: [1, 7, 2 ** 32 - 1], policy: 'votequorum' },
     promised: ballot,
     epoch: { ballot, participants: [{ ...process, role: 'voter', storeId: 3 as StoreId }] },

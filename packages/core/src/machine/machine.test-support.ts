@@ -47,7 +47,11 @@ export function view({
   return {
     type: 'view',
     ballot: { number: 1, nodeid: 1, incarnation: incarnation(1) },
-    group: { random: 1, generation: { number: generation, nodeid: 1, incarnation: incarnation(1) } },
+    group: {
+      random: 1,
+      generation: { number: generation, nodeid: 1, incarnation: incarnation(1) },
+      replaced: [],
+    },
     voters: { nodeids: unite([1], voting), policy: 'majority' },
     participants,
     members: [...participants, ...bystanders].map(({ nodeid, pid, incarnation }) => ({

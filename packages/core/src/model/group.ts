@@ -30,6 +30,8 @@ export interface GroupId {
   readonly random: number
   /** Ballot of the last forced INSTALL; `noBallot` if there was none (R5.30). */
   readonly generation: Ballot
+  /** The forced generations that this one replaces: at most `replacedMax` (R5.50). */
+  readonly replaced: readonly Ballot[]
 }
 
 /**

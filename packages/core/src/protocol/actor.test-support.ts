@@ -317,6 +317,7 @@ export class ModelMachine {
   #takeCommands(body: EntryBody & { readonly type: 'commands' }): number {
     const session = this.sessions.get(body.origin)
     if (session === undefined || session.index !== body.session) return 0
+    session.next = Math.max(session.next, body.lowest) // R10.4
     for (const [i, word] of decodeWords(body.commands).entries()) {
       const number = body.first + i
       if (number > session.next) return number

@@ -7,10 +7,11 @@ import { defaultReplicaLimits, defaultReplicaTimeouts } from '../model/limits-an
 import { digestFormat } from '../model/storage-record.ts'
 import { isDigestIndex, onDigest, onOwnDigest } from './digests.ts'
 import { State } from './state.ts'
+import { enterGroup } from './transitions.ts'
 
 const test = suite('state digests')
 
-const group = { random: 99, generation: noBallot }
+const group = { random: 99, generation: noBallot, replaced: [] }
 
 /** Node 1 of three voters, in a group. */
 function replica(): State {
@@ -29,12 +30,12 @@ function replica(): State {
     messageBytesMax: Number.POSITIVE_INFINITY,
     stored: null,
   })
-  state.group = group
+  enterGroup(state, group)
   participate(
     state,
     [1, 2, 3].map((nodeid) => voter(nodeid, nodeid)),
   )
-  state.view = { members: [], ring: { nodeid: 1, seq: 1n }, nodeids: [1, 2, 3], strangers: new Map() }
+  state.view = { members: [], ring: { nodeid: 1, seq: 1n }, nodeids: [1, 2, 3], claims: new Map() }
   return state
 }
 

@@ -37,7 +37,7 @@ import { onInstall } from './round/install.ts'
 import { onPrepare } from './round/promise.ts'
 import { refuse } from './round/refuse.ts'
 import { holdBackMs, notePause } from './round/slow-members.ts'
-import { isImpostor } from './round/strangers.ts'
+import { isImpostor, noteClaim } from './round/strangers.ts'
 import { mayTakeOver, rankOf, resetTakeover } from './round/takeover.ts'
 import { noteHold, onTrial, onTried, requestTrial } from './round/trial.ts'
 import { isUpgradeRoundDue } from './round/upgrade.ts'
@@ -199,6 +199,7 @@ function receive(state: State, received: Received): void {
   if ('ballot' in message && isAbsurd(state, message.ballot)) return
   if ('promised' in message && isAbsurd(state, message.promised)) return
   if ('voters' in message && isImpostor(state, from, message)) return
+  if ('voters' in message) noteClaim(state, from, message)
   dispatch(receivers, state, received)
 }
 

@@ -305,7 +305,7 @@ export class Ensemble {
     const { nodeid, incarnation } = this.actor(from).state.self
     const ballot = { number: highestBallotNumber + 1, nodeid, incarnation }
     const { ring } = view as NonNullable<typeof view>
-    return { type: 'prepare', ballot, ring, collectionTimeoutMs: 50, group, voters }
+    return { type: 'prepare', ballot, ring, collectionTimeoutMs: 50, group, voters, isChoice: false }
   }
 
   /** Returns and clears the transcript. */

@@ -37,7 +37,6 @@ export function adopt(state: State, queue: readonly QueuedProposal[]): void {
   // A snapshot that reached further than the base already contains the first entries of the epoch (R8.6).
   const entries = epochEntries(install, queue).slice(state.log.last - install.base)
   if (state.group !== null && !sameGroup(state.group, install.group)) forgetDigests(state) // R13.3
-  state.group = install.group
   enterEpoch(state, install)
   state.departed.clear()
   installed.sentAck = install.base

@@ -18,7 +18,7 @@ import { refuse } from './round/refuse.ts'
 import { resetTakeover } from './round/takeover.ts'
 import { dropPartial } from './round/view.ts'
 import type { InstalledState, JoinerState, PartialState, QueuedProposal, State } from './state.ts'
-import { advanceCommit, expectVoters, limitAckBounds } from './transitions.ts'
+import { advanceCommit, enterGroup, expectVoters, limitAckBounds } from './transitions.ts'
 
 /** Starts to fetch what this replica's log lacks. */
 export function beginJoining(state: State): void {
@@ -239,7 +239,7 @@ function takeCommitted(state: State, joiner: JoinerState, donorCommit: Index): v
 
 /** Takes the group from INSTALL, because this replica now has committed data of it (R8.5). */
 function joinGroup(state: State, { group, voters }: Install): void {
-  state.group ??= group
+  enterGroup(state, group)
   if (state.blank) expectVoters(state, voters)
 }
 

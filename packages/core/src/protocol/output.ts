@@ -92,6 +92,11 @@ export type Obstacle =
       /** The policy of these voters. Present only if this replica has another one. */
       readonly policy?: QuorumPolicy
     }
+  /**
+   * The group was forced in several places, and an operator must choose one of these histories (R5.51). Each element of
+   * `sides` lists the nodes that have the same one.
+   */
+  | { readonly reason: 'siblings'; readonly sides: readonly (readonly number[])[] }
   /** Two processes of the same node claim its vote (R5.29). */
   | { readonly reason: 'two-votes'; readonly nodeids: readonly number[] }
   /** Members have committed different entries at this index: the transport has broken its guarantees. */
@@ -102,6 +107,9 @@ export type Obstacle =
   | { readonly reason: 'no-such-log'; readonly nodeid: number }
   /** A forced round failed: none of these voters is here, so the new epoch could commit nothing. */
   | { readonly reason: 'no-voter'; readonly voters: readonly number[] }
+
+/** Members of a view have histories that only an operator can choose between. */
+export type Conflict = Extract<Obstacle, { readonly reason: 'siblings' | 'strangers' }>
 
 export type Notice =
   | { readonly notice: 'adopted'; readonly ballot: Ballot; readonly base: Index }

@@ -33,8 +33,8 @@ export interface ViewState {
   readonly ring: RingId
   /** Nodes of the ring, whether a member runs on them or not. */
   readonly nodeids: readonly number[]
-  /** The claims of the strangers in this view, by node id. They only explain an obstacle (R5.25). */
-  readonly strangers: Map<number, Claim>
+  /** By member key: what each member has last named in a message of a round. It reveals strangers and siblings. */
+  readonly claims: Map<string, Claim & { readonly nodeid: number }>
 }
 
 /** A PROMISE without the clocks, which are read only when it is sent (R11.4). */
@@ -302,7 +302,7 @@ export class State {
 
   // Durable state, mostly documented at `StorageRecord`. Only transitions.ts changes the `readonly` fields.
   storeId: StoreId
-  group: GroupId | null
+  readonly group: GroupId | null
   readonly voters: VoterSet
   readonly promised: Ballot
   readonly epoch: EpochRecord

@@ -8,8 +8,9 @@
 
 import { type Ballot, compareBallots, describeBallot, noBallot, sameBallot } from '../model/ballot.ts'
 import type { Index } from '../model/entry.ts'
-import type { VoterSet } from '../model/group.ts'
+import { type GroupId, sameGroup, type VoterSet } from '../model/group.ts'
 import type { Install } from '../wire/messages.ts'
+import { replaces } from './round/generations.ts'
 import type { State } from './state.ts'
 
 /** `Engine.step` catches this error, and stops the engine. */
@@ -18,6 +19,7 @@ export class BrokenInvariant extends Error {}
 /** Fields that are read-only everywhere else. */
 type Guarded = Pick<
   State,
+  | 'group'
   | 'promised'
   | 'epoch'
   | 'voters'
@@ -40,14 +42,26 @@ export function promiseBallot(state: State, ballot: Ballot): void {
   state.unsaved = true
 }
 
+/** Changes the group id. A generation gives way only to one that replaces it (I12). `null` leaves the group (R5.27). */
+export function enterGroup(state: State, group: GroupId | null): void {
+  const writable: Writable = state
+  const { group: own } = state
+  if (own !== null && group !== null && !sameGroup(own, group) && !replaces(group, own))
+    broken(
+      `generation ${describeBallot(group.generation)} does not replace ${describeBallot(own.generation)}`,
+    )
+  writable.group = group
+}
+
 /** Adopts an epoch with its voter set (R5.15, R5.36). Acks of earlier epochs do not count for its log (R7.4). */
-export function enterEpoch(state: State, { ballot, voters, participants, base }: Install): void {
+export function enterEpoch(state: State, { ballot, group, voters, participants, base }: Install): void {
   const writable: Writable = state
   const { promised, epoch, commit } = state
   if (!sameBallot(ballot, promised) || compareBallots(ballot, epoch.ballot) < 0)
     broken(
       `epoch ${describeBallot(ballot)} is adopted after epoch ${describeBallot(epoch.ballot)}, while ballot ${describeBallot(promised)} is promised`,
     )
+  enterGroup(state, group)
   writable.epoch = { ballot, participants }
   writable.voters = voters
   writable.adoptedHere = ballot

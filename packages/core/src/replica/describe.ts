@@ -8,6 +8,7 @@ import type { Warning } from './events.ts'
 interface Commands {
   readonly force: string
   fenced(nodeid: number): string
+  choose(nodeid: number): string
 }
 
 type ObstacleTexts = {
@@ -113,6 +114,10 @@ const obstacleTexts: ObstacleTexts = {
       : `only a missing node can tell which is right: start ${nodes(missing)}. If that is impossible, see ${force}, and name the log to use`),
   groups: ({ nodeids }) => `${nodes(nodeids)} belong to two groups of the same name: ${chooseGroup}`,
   strangers: describeStrangers,
+  siblings: ({ sides }, { choose }) =>
+    `the group was forced separately on ${sides.map(nodes).join(' and on ')}, so their data differs: keep the side ` +
+    'that clients rely on. All other nodes then archive their data. ' +
+    sides.map(([nodeid = 0]) => `To keep the data of node ${nodeid}, run ${choose(nodeid)} there`).join('. '),
   'two-votes': ({ nodeids }) =>
     nodeids.length === 1
       ? `${nodes(nodeids)} runs two voting processes, and neither vote counts: stop one of the processes`
@@ -139,8 +144,16 @@ export function describeObstacle(obstacle: Obstacle, cli?: string): string {
   return describe(
     obstacle,
     cli === undefined
-      ? { force: 'replica.force', fenced: (nodeid) => `replica.reportFenced(${nodeid})` }
-      : { force: `\`${cli} force --help\``, fenced: (nodeid) => `\`${cli} fenced ${nodeid}\`` },
+      ? {
+          force: 'replica.force',
+          fenced: (nodeid) => `replica.reportFenced(${nodeid})`,
+          choose: (nodeid) => `replica.force({ logOf: ${nodeid} })`,
+        }
+      : {
+          force: `\`${cli} force --help\``,
+          fenced: (nodeid) => `\`${cli} fenced ${nodeid}\``,
+          choose: (nodeid) => `\`${cli} force --log-of ${nodeid} --yes\``,
+        },
   )
 }
 

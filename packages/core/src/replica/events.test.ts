@@ -322,6 +322,7 @@ const described: readonly (readonly [Obstacle, RegExp])[] = [
     { reason: 'strangers', nodeids: [2], data: 'here', policy: 'majority' },
     /: keep the data of this node, and restart node 2 with the policy votequorum/,
   ],
+  [{ reason: 'siblings', sides: [[1], [2, 3]] }, /on node 1 and on nodes 2, 3, .* logOf: 1 .* logOf: 2 /],
   [{ reason: 'two-votes', nodeids: [1] }, /^node 1 runs two voting processes, .* stop one of the processes/],
   [{ reason: 'two-votes', nodeids: [1, 2] }, /^nodes 1, 2 each run two .* stop one process on each node/],
   [{ reason: 'broken-order', index: 7 }, /two different entries .* at index 7, .* report the bug/],

@@ -137,4 +137,25 @@ test(
   }),
 )
 
+test(
+  'two sides that were forced both keep working and report the conflict, until `logOf` chooses one',
+  onCluster(async (cluster) => {
+    const replicas = (await cluster.openAll()) as Three
+    const [first, second] = replicas
+    await splitByForce(cluster, replicas)
+    second.force({ missing: [1, 3], voters: [2] })
+    await waitUntil(() => isIn(second.status, [2]), 'node 2 is forced')
+    cluster.network.heal()
+    await waitUntil(
+      () => replicas.every(({ status }) => status.conflict?.reason === 'siblings'),
+      'all have met',
+    )
+    assert.equal([await first.submit.add(1), await second.submit.add(1)], [2, 102])
+    first.force({ logOf: 1 })
+    await waitUntil(() => replicas.every(({ status }) => isIn(status, [1])), 'all follow node 1')
+    assert.is(await second.submit.add(1), 3)
+    for (const { status } of replicas) assert.is(status.conflict, null)
+  }),
+)
+
 test.run()

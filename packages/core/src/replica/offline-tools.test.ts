@@ -26,7 +26,7 @@ const stored: Stored = {
   owner: { group: 'old', nodeid: 2, machine: 'machine' },
   record: {
     storeId,
-    group: { random: 4, generation: ballot },
+    group: { random: 4, generation: ballot, replaced: [] },
     blank: true,
     certain: 2,
     commit: 1,

@@ -14,6 +14,7 @@ import type { StoreId } from '../model/identity.ts'
 import type { StoredDigest } from '../model/storage-record.ts'
 import type { Versions } from '../model/versions.ts'
 import type { StorageOwner, StorageRecord, Stored } from '../ports/storage.ts'
+import { firstGeneration } from '../protocol/round/generations.ts'
 import { replay } from './apply.ts'
 import { historyChanged } from './call-errors.ts'
 import { systemClock } from './clock.ts'
@@ -189,7 +190,7 @@ export function newGroup(stored: Stored, options: NewGroupOptions = {}): NewGrou
       blank: false,
       certain: index,
       commit: index,
-      group: { random: random53(), generation: noBallot },
+      group: firstGeneration(random53()),
       promised: ballotAfter(record),
       epoch: { ballot: noBallot, participants: [] },
       wallAheadMs: record.wallAheadMs,

@@ -586,7 +586,8 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
    *
    * - a majority of the voters is lost for good;
    * - some voters have never been started;
-   * - only a lost node could tell which log is right.
+   * - only a lost node could tell which log is right;
+   * - the group was forced in several places (`status.conflict`). `logOf` then chooses the side that continues.
    *
    * Call it once, on one replica. The event `primary` reports success. The event `no-quorum` says what is still
    * missing. If the membership changes before either event, call `force` again.
@@ -605,7 +606,7 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
    * ```
    *
    * @throws {QuorateError} `NoQuorum`: the local daemon is down; `Rejected`: the policy is `majority`, and the
-   * group has a majority even without the nodes in `missing`
+   * group has a majority even without the nodes in `missing`, unless the order chooses a side
    */
   force(order: ForceOrder): void {
     this.#runtime.force(order)

@@ -25,6 +25,7 @@ import type { CancelTimer } from '../ports/clock.ts'
 import type { Channel, DirectEvent, FailureDetection, TransportEvent } from '../ports/transport.ts'
 import type { HeldVote } from '../ports/vote-lock.ts'
 import type { Notice } from '../protocol/output.ts'
+import { explainSplit } from '../protocol/round/siblings.ts'
 import { rankOf } from '../protocol/round/takeover.ts'
 import { isUpgradeImminent } from '../protocol/round/upgrade.ts'
 import { awaitsVote } from '../protocol/round/votequorum.ts'
@@ -337,8 +338,10 @@ export class ReplicaRuntime {
     const force = completeForce(order, voters)
     if (view === null) throw noQuorum(this.participation)
     const working = [...(installed?.upToDate ?? [])].filter((nodeid) => !force.missing.includes(nodeid))
-    if (this.participation.primary && voters.policy === 'majority' && isQuorum(voters, working))
-      throw needlessForce()
+    const hasMajority =
+      this.participation.primary && voters.policy === 'majority' && isQuorum(voters, working)
+    const choosesSide = force.logOf !== null && explainSplit(this.loop.engine.state) !== null // R5.53
+    if (hasMajority && !choosesSide) throw needlessForce()
     this.loop.input({ type: 'force', force })
   }
 

@@ -8,7 +8,8 @@ import { type Member, type Role, sameMember } from '../model/identity.ts'
 import type { Versions } from '../model/versions.ts'
 import type { Consumer } from '../ports/transport.ts'
 import { oldestWriteMs } from '../protocol/disk.ts'
-import type { Obstacle } from '../protocol/output.ts'
+import type { Conflict, Obstacle } from '../protocol/output.ts'
+import { findConflict } from '../protocol/round/strangers.ts'
 import { judgeClock } from '../protocol/time.ts'
 import type { UnreadableReason } from '../wire/message-bytes.ts'
 import type { NodeDrain } from './drains.ts'
@@ -57,6 +58,11 @@ export interface ReplicaStatus {
   readonly leaseMs: number
   /** Why the view is not primary; `null` if it is, or if this replica does not know the reason. */
   readonly obstacle: Obstacle | null
+  /**
+   * Members of the view that have another history: of a group that was forced separately, or of another group of the
+   * same name. This replica may be `primary` nevertheless, and so may they. `null` if there are none.
+   */
+  readonly conflict: Conflict | null
   /** Progress while this replica fetches missing entries; otherwise `null`. */
   readonly catchingUp: ReplicaEventMap['catching-up'] | null
   /** Index of the last applied entry. */
@@ -145,6 +151,7 @@ export function statusOf(runtime: ReplicaRuntime): ReplicaStatus {
     failureDetectionMs: effects.nodes.failureDetectionMs,
     leaseMs: effects.nodes.leaseMs,
     obstacle,
+    conflict: findConflict(loop.engine.state),
     catchingUp,
     timeMs,
     nowMs: loop.clusterTimeMs,

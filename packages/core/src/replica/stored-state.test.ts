@@ -274,7 +274,7 @@ function viewEntry(protocol: number, machine: number): Entry {
   const body: ViewBody = {
     type: 'view',
     ballot,
-    group: { random: 1, generation: ballot },
+    group: { random: 1, generation: ballot, replaced: [] },
     voters: { nodeids: [1], policy: 'majority' },
     participants: [],
     members: [],

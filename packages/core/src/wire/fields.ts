@@ -49,7 +49,11 @@ export const ballot: Codec<Ballot> = struct({
   incarnation: incarnationOrNone,
 })
 export const ring: Codec<RingId> = struct({ nodeid: uint32, seq: uint64 })
-export const group: Codec<GroupId> = struct({ random: integer(1), generation: ballot })
+export const group: Codec<GroupId> = struct({
+  random: integer(1),
+  generation: ballot,
+  replaced: list(ballot),
+})
 
 const voterList = where(list(uint32), 'the voter set must be ascending and not empty', isAscending)
 

@@ -105,6 +105,7 @@ const formats: { readonly [T in Message['type']]: Format<Extract<Message, { read
     collectionTimeoutMs: field.milliseconds,
     group: nullable(field.group),
     voters: field.voters,
+    isChoice: flag,
   }),
 
   promise: growing(2, 'promise', {

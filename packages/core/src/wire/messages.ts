@@ -16,6 +16,8 @@ export interface Prepare {
   readonly collectionTimeoutMs: number
   readonly group: GroupId | null
   readonly voters: VoterSet
+  /** True if an operator has named the log that this round takes. Sibling generations then take part (R5.53). */
+  readonly isChoice: boolean
 }
 
 /** The last notification of Corosync's quorum service. */
@@ -93,7 +95,7 @@ export interface PromiseMessage {
 export type RefuseReason =
   /** The sender has promised this ballot before, or a higher one. */
   | 'promised'
-  /** The coordinator is a stranger: it belongs to another group of the same name, or would start one (R5.28). */
+  /** The coordinator belongs to another group of the same name or would start one (R5.28), or to a sibling (R5.51). */
   | 'stranger'
   /** The sender has not received a participant's PROMISE, or has not promised this ballot in this view. */
   | 'missed'

@@ -25,7 +25,7 @@ const largestBallot: Ballot = {
   nodeid: largestUint32,
   incarnation: largest as Incarnation,
 }
-const group: GroupId = { random: sender.group, generation: largestBallot }
+const group: GroupId = { random: sender.group, generation: largestBallot, replaced: [ballot] }
 const voters: VoterSet = { nodeids: [1, 2, largestUint32], policy: 'majority' }
 const ring = { nodeid: 1, seq: 2n ** 64n - 1n }
 
@@ -136,7 +136,7 @@ const snapshotPosition = { index: largestIndex, chain: chain(largest) }
 /** Messages by name. The first word of a name is the message's type. */
 export const samples: Readonly<Record<string, Message>> = {
   digest: { type: 'digest', group, index: largestIndex, format: 1, digest: largest, source: 7 as StoreId },
-  prepare: { type: 'prepare', ballot, ring, collectionTimeoutMs: 250, group, voters },
+  prepare: { type: 'prepare', ballot, ring, collectionTimeoutMs: 250, group, voters, isChoice: true },
   'prepare-without-group': {
     type: 'prepare',
     ballot: largestBallot,
@@ -144,6 +144,7 @@ export const samples: Readonly<Record<string, Message>> = {
     collectionTimeoutMs: largest,
     group: null,
     voters: { nodeids: [0], policy: 'votequorum' },
+    isChoice: false,
   },
   promise,
   'promise-blank': {

@@ -220,7 +220,7 @@ export class MachineStage<M extends AnyMachine> {
     this.#apply({
       type: 'view',
       ballot: { number: this.#views, nodeid: first, incarnation: incarnationOf(first) },
-      group: { random: 1, generation: noBallot },
+      group: { random: 1, generation: noBallot, replaced: [] },
       voters: { nodeids: nodeids.toSorted((a, b) => a - b), policy: 'majority' },
       participants: members.map((member) => ({ ...member, role: 'voter', storeId: 0 })),
       members,

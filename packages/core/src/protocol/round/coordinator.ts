@@ -1,7 +1,7 @@
 // The coordinator's side of a round (docs/protocol.md, section 5): PREPARE, the decision about the responses, and
 // INSTALL.
 
-import { noBallot, sameBallot } from '../../model/ballot.ts'
+import { sameBallot } from '../../model/ballot.ts'
 import { beginning, type Participant, type Position, type ViewMember } from '../../model/entry.ts'
 import { allVoters, type GroupId, isQuorum, type VoterSet } from '../../model/group.ts'
 import type { Member, Process } from '../../model/identity.ts'
@@ -15,17 +15,19 @@ import { ended, firstVoters, nextVoters } from './change.ts'
 import { absentVoters, chooseLog, shownChain } from './choose-log.ts'
 import { chooseTime } from './choose-time.ts'
 import { forcedBase } from './force.ts'
+import { areSiblings, firstGeneration, forcedGeneration } from './generations.ts'
 import { type Attendance, attendanceOf, judgeView, roleIn, votersOf, votingIn } from './primary.ts'
 import { learnUncounted } from './refuse.ts'
+import { awaitsSiblings, explainSplit, isChoice, mayInstallIfSplit } from './siblings.ts'
 import { chargeWait, mayWaitFor } from './slow-members.ts'
 import {
   claimantsOf,
   countable,
   explainStrangers,
+  findStrangers,
   groupOf,
-  isStranger,
+  isOutsider,
   mayNeverHaveStarted,
-  noteStranger,
 } from './strangers.ts'
 import { raiseCollectionTimeout } from './takeover.ts'
 import { nextVersions } from './upgrade.ts'
@@ -56,7 +58,15 @@ export function startRound(state: State): void {
     force,
   }
   const { collectionMs: collectionTimeoutMs, group, voters } = state
-  send(state, { type: 'prepare', ballot, ring: view.ring, collectionTimeoutMs, group, voters })
+  send(state, {
+    type: 'prepare',
+    ballot,
+    ring: view.ring,
+    collectionTimeoutMs,
+    group,
+    voters,
+    isChoice: isChoice(state.round),
+  })
 }
 
 export function doubleCollectionTimeout(state: State): void {
@@ -109,7 +119,7 @@ function mayCount(state: State, round: RoundState, from: Process): boolean {
   }
   if (promise === undefined) return true
   const agreed = round.install?.versions ?? noVersions
-  return !isStranger(state, promise) && canRun(promise, agreed)
+  return !isOutsider(state, promise, isChoice(round)) && canRun(promise, agreed)
 }
 
 /** Handles a REFUSE, which can cause another round if it names the ballot of this replica's round (R5.14). */
@@ -120,10 +130,9 @@ export function onRefuse(state: State, from: Process, refusal: Refuse): void {
   }
   const { round } = state
   if (round === null || !sameBallot(round.ballot, ballot)) return
-  const stranger = reason === 'stranger' || isStranger(state, refusal)
+  const stranger = reason === 'stranger' || isOutsider(state, refusal, isChoice(round))
   const showsGroup = refusal.group !== null || refusal.commit > 0
   round.refusals.set(memberKey(from), { from, stranger, showsGroup })
-  if (stranger) noteStranger(state, from, refusal)
   if (stranger) meetStranger(state, refusal)
   else if (mayCount(state, round, from)) {
     if (round.install !== null) startCausedRound(state, round.install)
@@ -150,12 +159,20 @@ interface Deciding {
 export function decide(state: State): void {
   const { round, view } = state
   if (round === null || view === null || round.install !== null) return
-  if (!round.expired && !haveAllResponded(state, round, view)) return
+  const isWaiting = !round.expired || awaitsSiblings(state, round)
+  if (isWaiting && !haveAllResponded(state, round, view)) return
   const responses = countable(state, round, view)
   const group = groupOf(state, round, responses)
   if (responses.length === 0) return
   state.force = null // This round carries out the operator's order, or rejects it (R5.30).
   if (group === 'two') return
+  const split = explainSplit(state)
+  if (split !== null && !mayInstallIfSplit(state, round, responses)) {
+    reportObstacle(state, split)
+    return
+  }
+  // Siblings also share a round if a member's generation replaces them all. The round then needs that member (R5.51).
+  if (!isChoice(round) && responses.some(({ promise }) => areSiblings(promise.group, group))) return
   const deciding = { state, round, view, group, voters: votersOf(state, group, responses) }
   if (round.force === null) install(deciding, responses)
   else installForced(deciding, responses, round.force)
@@ -192,7 +209,7 @@ function install(
   if (verdict.primary === 'no') {
     // Without its own PROMISE, this replica would name itself as missing, or take its group for a new one.
     if (round.promises.has(memberKey(state.self)))
-      reportObstacle(state, leftOut ?? explainMissing(deciding, verdict.obstacle))
+      reportObstacle(state, leftOut ?? explainSplit(state) ?? explainMissing(deciding, verdict.obstacle))
     return
   }
   const base = verdict.bootstrap ? beginning : chosenBase(state, attendance)
@@ -214,14 +231,14 @@ function install(
  * Returns the obstacle to report. Some of the missing voters may be in the view, but as strangers. If the group needs
  * them for a quorum, the obstacle names them. Otherwise, it names the other missing voters.
  */
-function explainMissing({ state, view, voters }: Deciding, obstacle: Obstacle): Obstacle {
+function explainMissing({ state, voters }: Deciding, obstacle: Obstacle): Obstacle {
   if (obstacle.reason !== 'no-quorum' && obstacle.reason !== 'bootstrap') return obstacle
-  const strangers = allVoters(voters).filter((nodeid) => view.strangers.has(nodeid))
+  const strangers = allVoters(voters).filter((nodeid) => findStrangers(state).has(nodeid))
   const nodeids = obstacle.missing.filter((nodeid) => strangers.includes(nodeid))
   const missing = obstacle.missing.filter((nodeid) => !strangers.includes(nodeid))
   const others = allVoters(voters).filter((nodeid) => !nodeids.includes(nodeid))
   const othersSuffice = obstacle.reason === 'no-quorum' && missing.length > 0 && isQuorum(voters, others)
-  if (nodeids.length > 0 && !othersSuffice) return explainStrangers(state, view, nodeids)
+  if (nodeids.length > 0 && !othersSuffice) return explainStrangers(state, nodeids)
   return missing.length > 0 && isBystander(state, voters)
     ? { reason: 'cut-off', missing }
     : { ...obstacle, missing }
@@ -309,7 +326,7 @@ function sendInstall(
   const message: Install = {
     type: 'install',
     ballot: round.ballot,
-    group: groupAfter(state, round, group),
+    group: groupAfter(state, round, group, responses),
     ...epoch,
     members: view.members.map((member) => viewMember(round, member)),
     left: [...state.departed.values()],
@@ -328,11 +345,19 @@ function sendInstall(
   send(state, message)
 }
 
-/** Returns the group id of the new epoch. A forced round starts a new generation (R5.30). */
-function groupAfter(state: State, { ballot, force }: RoundState, group: GroupId | null): GroupId {
-  const random = group?.random ?? state.random.token()
-  const generation = group?.generation ?? noBallot
-  return { random, generation: force === null ? generation : ballot }
+/** Returns the group id of the new epoch. A forced round replaces the generations of its participants (R5.50). */
+function groupAfter(
+  state: State,
+  { ballot, force, promises }: RoundState,
+  group: GroupId | null,
+  responses: readonly PrepareResponse[],
+): GroupId {
+  const continued = group ?? firstGeneration(state.random.token())
+  if (force === null) return continued
+  // In `responses`, members that count as blank no longer name their own generation.
+  const named = responses.flatMap(({ from }) => promises.get(memberKey(from))?.promise.group ?? [])
+  const parents = named.filter(({ random }) => random === continued.random)
+  return forcedGeneration(continued.random, ballot, [continued, ...parents])
 }
 
 const donors = (responses: readonly PrepareResponse[], { index, chain }: Position): Install['donors'] =>

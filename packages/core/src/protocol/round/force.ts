@@ -11,7 +11,7 @@ import type { Force } from '../input.ts'
 import { Log } from '../log.ts'
 import { notify, type Obstacle } from '../output.ts'
 import type { State } from '../state.ts'
-import { expectVoters, giveUpLog } from '../transitions.ts'
+import { enterGroup, expectVoters, giveUpLog } from '../transitions.ts'
 import { absentVoters, candidatesOf, chooseLog, endOf, lastIndex, type Promised } from './choose-log.ts'
 import type { Attendance } from './primary.ts'
 import { type Claim, isLater } from './strangers.ts'
@@ -74,7 +74,7 @@ export function archiveIfEarlier(state: State, install: Install): void {
 /** Archives the state, and starts over as a blank member of `group`, or without a group (R5.27, R5.31). */
 function startOver(state: State, { group, voters }: Claim): void {
   state.unsavedSnapshot = null
-  state.group = group
+  enterGroup(state, group)
   giveUpLog(state)
   expectVoters(state, voters)
   state.log = new Log()

@@ -211,7 +211,7 @@ test('a message that merely names a later generation archives nothing', () => {
   ensemble.deliver()
   const { state } = ensemble.actor(4)
   // Node 4 names a later generation without having any of its entries, as a faulty process could.
-  state.group = { random: (state.group as GroupId).random, generation: { ...state.promised, number: 7 } }
+  Object.assign(state, { group: { ...state.group, generation: { ...state.promised, number: 7 } } })
   const { group, voters, commit, promised } = state
   for (const id of [1, 2, 3]) {
     const { ballot } = ensemble.actor(id).state.epoch

@@ -12,6 +12,7 @@ import { stop } from '../output.ts'
 import { memberKey, type PromiseState, type State } from '../state.ts'
 import { beginTime } from '../time.ts'
 import { archiveState, isOfLaterGeneration } from './force.ts'
+import { areSiblings } from './generations.ts'
 import { checkVersions, refuse } from './refuse.ts'
 import { reserveIfLate } from './slow-members.ts'
 import { isStranger, mayNeverHaveStarted } from './strangers.ts'
@@ -22,6 +23,11 @@ export function onInstall(state: State, _: Process, install: Install): void {
   if (isOfLaterGeneration(state, install)) {
     // Nothing is archived yet, because perhaps nobody adopts this epoch (R5.31).
     if (mayAccept(state, install)) accept(state, install)
+    return
+  }
+  if (areSiblings(state.group, install.group)) {
+    // The coordinator may have missed all other messages of this side (F2).
+    refuse(state, install.ballot, 'stranger')
     return
   }
   if (isNewGroupOfOurVoters(state, install)) archiveState(state, { group: null, voters: install.voters })

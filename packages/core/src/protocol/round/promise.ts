@@ -10,15 +10,14 @@ import { promisedTime, promisedWall, timesOfLog } from '../time.ts'
 import { promiseBallot } from '../transitions.ts'
 import { refuse } from './refuse.ts'
 import { reserveIfLate } from './slow-members.ts'
-import { isStranger, noteStranger } from './strangers.ts'
+import { isOutsider } from './strangers.ts'
 import { raiseCollectionTimeout, resetTakeover } from './takeover.ts'
 import { dropInstall, leaveEpoch } from './view.ts'
 
 /** Promises the ballot of a PREPARE, rejects it, or ignores it (R5.8, R5.9). */
 export function onPrepare(state: State, from: Process, prepare: Prepare): void {
   const { ballot, ring, collectionTimeoutMs } = prepare
-  if (isStranger(state, prepare)) {
-    noteStranger(state, from, prepare)
+  if (isOutsider(state, prepare, prepare.isChoice)) {
     refuse(state, ballot, 'stranger')
     return
   }

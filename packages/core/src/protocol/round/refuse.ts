@@ -6,7 +6,7 @@ import type { AgreedVersions } from '../../model/versions.ts'
 import type { PromiseMessage, RefuseReason } from '../../wire/messages.ts'
 import { type Obstacle, reportObstacle, send } from '../output.ts'
 import type { PromiseState, State } from '../state.ts'
-import { isLater, isStranger } from './strangers.ts'
+import { isLater, isOutsider } from './strangers.ts'
 import { canRun, unableFor } from './versions.ts'
 
 export function refuse(state: State, ballot: Ballot, reason: RefuseReason): void {
@@ -22,7 +22,7 @@ export function learnUncounted(
   from: Process,
   promise: PromiseMessage,
 ): void {
-  if (state.active || from.incarnation === state.self.incarnation || isStranger(state, promise)) return
+  if (state.active || from.incarnation === state.self.incarnation || isOutsider(state, promise, false)) return
   // If the sender is of an earlier generation, the versions that it names do not apply here.
   if (promise.role === 'learner' || isLater(state, promise)) return
   if (from.nodeid === state.self.nodeid && state.mayVote) {

@@ -213,7 +213,7 @@ for (const isListed of [true, false]) {
     ensemble.start(1)
     ensemble.view([1, 2, 3, 4])
     const { voters, commit, promised } = ensemble.actor(4).state
-    const group = { random: 7, generation: noBallot }
+    const group = { random: 7, generation: noBallot, replaced: [] }
     const { ballot } = ensemble.actor(1).state.round as RoundState
     const refusal = { ballot, promised, reason: 'stranger', group, voters, commit } as const
     ensemble.inject(1, 4, { type: 'refuse', ...refusal })

@@ -1,14 +1,16 @@
 // Compares the groups and voter sets of members, and decides whose responses count in a round (docs/protocol.md,
 // "Strangers" and "Forced rounds").
 
-import { compareBallots, noBallot } from '../../model/ballot.ts'
+import { noBallot } from '../../model/ballot.ts'
 import { emptyChain } from '../../model/entry.ts'
-import { allVoters, type GroupId, sameVoters, type VoterSet } from '../../model/group.ts'
+import { allVoters, type GroupId, sameGroup, sameVoters, unite, type VoterSet } from '../../model/group.ts'
 import { type Process, sameMember } from '../../model/identity.ts'
 import { noVersions } from '../../model/versions.ts'
 import type { Install, Prepare, PromiseMessage, Refuse } from '../../wire/messages.ts'
-import { type Obstacle, reportObstacle } from '../output.ts'
+import { type Conflict, reportObstacle } from '../output.ts'
 import { memberKey, type PrepareResponse, type RoundState, type State, type ViewState } from '../state.ts'
+import { areSiblings, replaces } from './generations.ts'
+import { explainSplit, isApart, isChoice } from './siblings.ts'
 
 /** The group and the voter set that a member names. */
 export interface Claim {
@@ -39,14 +41,37 @@ export function isStranger(own: Claim, { group, voters }: Claim): boolean {
   return voters.policy !== own.voters.policy || !allVoters(voters).some((nodeid) => ours.includes(nodeid))
 }
 
-/** Remembers a stranger until the view ends, because it may send nothing more (R5.6). */
-export function noteStranger({ view }: State, from: Process, { group, voters }: Claim): void {
+/** Whether a member takes no part in this replica's rounds: it is a stranger, or across a split (R5.25, R5.51). */
+export function isOutsider(state: State, claim: Claim, inChoice: boolean): boolean {
+  return isStranger(state, claim) || (!inChoice && isApart(state, claim.group))
+}
+
+/** Remembers a member's claim until the view ends, because the member may send nothing more (R5.6, R5.51). */
+export function noteClaim({ view }: State, from: Process, { group, voters }: Claim): void {
   if (view?.members.some((member) => sameMember(member, from)))
-    view.strangers.set(from.nodeid, { group, voters })
+    view.claims.set(memberKey(from), { nodeid: from.nodeid, group, voters })
+}
+
+/** Returns the claims of the strangers in the view, by node id. */
+export function findStrangers(state: State): ReadonlyMap<number, Claim> {
+  const others = [...(state.view?.claims ?? [])].filter(([key]) => key !== memberKey(state.self))
+  return new Map(
+    others.filter(([, claim]) => isStranger(state, claim)).map(([, claim]) => [claim.nodeid, claim]),
+  )
+}
+
+/** Returns the rival histories in the view, whether they block this replica or not; `null` if there are none. */
+export function findConflict(state: State): Conflict | null {
+  const strangers = explainStrangers(state, unite([...findStrangers(state).keys()]))
+  return explainSplit(state) ?? (strangers.data === 'both' ? strangers : null)
 }
 
 /** Returns the obstacle for strangers on these nodes. If some of them have data, it names only those. */
-export function explainStrangers(own: Claim, { strangers }: ViewState, nodeids: readonly number[]): Obstacle {
+export function explainStrangers(
+  own: State,
+  nodeids: readonly number[],
+): Extract<Conflict, { reason: 'strangers' }> {
+  const strangers = findStrangers(own)
   const withData = nodeids.filter((nodeid) => strangers.get(nodeid)?.group)
   const haveData = withData.length > 0
   const named = haveData ? withData : nodeids
@@ -61,10 +86,9 @@ export function explainStrangers(own: Claim, { strangers }: ViewState, nodeids: 
   }
 }
 
-/** Whether both claims name the same group, and `claim` names a later generation of it. */
+/** Whether `claim` names a generation that replaces the one of `than` (R5.50). */
 export function isLater(claim: Claim, than: Claim): boolean {
-  if (claim.group === null || than.group === null || claim.group.random !== than.group.random) return false
-  return compareBallots(claim.group.generation, than.group.generation) > 0
+  return claim.group !== null && than.group !== null && replaces(claim.group, than.group)
 }
 
 type StoredLog = Pick<PromiseMessage, 'role' | 'storeId' | 'blank' | 'certain' | 'epoch'>
@@ -85,7 +109,7 @@ export function claimantsOf({ promises }: RoundState, nodeid: number): number {
 /** Returns the responses that count. The members' versions are checked later, once the log is chosen (R5.33). */
 export function countable(state: State, round: RoundState, { members }: ViewState): PrepareResponse[] {
   const responses = members.flatMap((member) => round.promises.get(memberKey(member)) ?? [])
-  const ours = ofStarted(responses.filter(({ promise }) => !isStranger(state, promise)))
+  const ours = ofStarted(responses.filter(({ promise }) => !isOutsider(state, promise, isChoice(round))))
   const isDoubled = ({ from, promise }: PrepareResponse): boolean =>
     promise.role !== 'learner' && claimantsOf(round, from.nodeid) > 1
   const nodeids = [...new Set(ours.filter(isDoubled).map(({ from }) => from.nodeid))]
@@ -104,15 +128,19 @@ function ofStarted(responses: readonly PrepareResponse[]): readonly PrepareRespo
   return begun.length === 0 ? responses : responses.filter(isOurs)
 }
 
-/** Treats members of an earlier generation as blank, unless the operator has chosen their log (R5.31). */
+/** Treats members of a generation that is given up as blank, unless the operator has chosen their log (R5.31, R5.53). */
 function inLatestGeneration(
   state: State,
-  { force }: RoundState,
+  round: RoundState,
   responses: readonly PrepareResponse[],
 ): PrepareResponse[] {
+  const chosen = findChosen(round, responses)
   return responses.map((response) => {
-    const latest = latestClaim(response.promise, [...responses, { promise: state }])
-    if (latest === response.promise || response.from.nodeid === force?.logOf) return response
+    const { from, promise } = response
+    const latest = latestClaim(promise, chosen, [...responses, { promise: state }])
+    if (promise.group === null || sameGroup(promise.group, latest.group as GroupId)) return response
+    if (from.nodeid === round.force?.logOf && !areSiblings(promise.group, chosen?.group ?? null))
+      return response
     return {
       ...response,
       promise: { ...response.promise, ...nothing, group: latest.group, voters: latest.voters },
@@ -135,9 +163,20 @@ const nothing = {
   agreedAtCommit: noVersions,
 }
 
-/** Returns the claim with the latest generation of the group that `own` names. */
-function latestClaim(own: Claim, others: readonly { readonly promise: Claim }[]): Claim {
-  return others.reduce((latest, { promise }) => (isLater(promise, latest) ? promise : latest), own)
+/** Returns the claim of the node whose log the operator has chosen. The process with its vote speaks for it. */
+function findChosen({ force }: RoundState, responses: readonly PrepareResponse[]): Claim | undefined {
+  const ofNode = responses.filter(({ from }) => from.nodeid === force?.logOf).map(({ promise }) => promise)
+  return ofNode.find(({ role }) => role !== 'learner') ?? ofNode[0]
+}
+
+/** Returns the claim with the latest generation of the group that `own` names. Among siblings, it follows `chosen`. */
+function latestClaim(
+  own: Claim,
+  chosen: Claim | undefined,
+  others: readonly { readonly promise: Claim }[],
+): Claim {
+  const start = chosen !== undefined && chosen.group?.random === own.group?.random ? chosen : own
+  return others.reduce((latest, { promise }) => (isLater(promise, latest) ? promise : latest), start)
 }
 
 /**
@@ -146,15 +185,15 @@ function latestClaim(own: Claim, others: readonly { readonly promise: Claim }[])
  */
 export function groupOf(
   state: State,
-  { force }: RoundState,
+  round: RoundState,
   responses: readonly PrepareResponse[],
 ): GroupId | null | 'two' {
-  if (state.group !== null) return latestClaim(state, responses).group
-  const naming = force === null ? responses.filter((response) => namesGroup(response)) : responses
+  const chosen = findChosen(round, responses)
+  if (state.group !== null) return latestClaim(state, chosen, [...responses, { promise: state }]).group
+  const naming = round.force === null ? responses.filter((response) => namesGroup(response)) : responses
   const named = naming.flatMap(({ promise }) => promise.group ?? [])
   if (new Set(named.map(({ random }) => random)).size <= 1) return named[0] ?? null
-  const wanted = naming.find(({ from }) => from.nodeid === force?.logOf)?.promise.group ?? null
-  if (wanted !== null) return wanted
+  if (chosen?.group) return chosen.group
   const nodeids = naming.filter(({ promise }) => promise.group !== null).map(({ from }) => from.nodeid)
   reportObstacle(state, { reason: 'groups', nodeids })
   return 'two'

@@ -14,7 +14,7 @@ export function onView(state: State, { members, left, ring, nodeids }: InputOf<'
   leaveEpoch(state, 'delivered-here')
   endView(state)
   noteDeparted(state, left)
-  state.view = { members, ring, nodeids, strangers: new Map() }
+  state.view = { members, ring, nodeids, claims: new Map() }
   state.roundWanted = true
   resetTakeover(state)
 }

@@ -6,9 +6,10 @@ import type { Participant } from '../../model/entry.ts'
 import type { EpochRecord } from '../../model/storage-record.ts'
 import type { InputOf } from '../input.ts'
 import { type Evidence, notify } from '../output.ts'
-import type { PrepareResponse, State } from '../state.ts'
+import { memberKey, type PrepareResponse, type State } from '../state.ts'
 import { candidatesOf, highestEpoch, isHere, type Promised } from './choose-log.ts'
 import type { Attendance } from './primary.ts'
+import { isApart } from './siblings.ts'
 
 const votersIn = ({ participants }: EpochRecord): Participant[] =>
   participants.filter(({ role }) => role === 'voter')
@@ -139,7 +140,9 @@ export function handOverOf(state: State): HandOver {
   const { epoch, view, voters, self, uncounted } = state
   if (!mayChangeRole(state) || uncounted !== null) return 'done'
   const others =
-    view?.members.filter(({ nodeid }) => nodeid !== self.nodeid && voters.nodeids.includes(nodeid)) ?? []
+    view?.members
+      .filter(({ nodeid }) => nodeid !== self.nodeid && voters.nodeids.includes(nodeid))
+      .filter((member) => !isApart(state, view.claims.get(memberKey(member))?.group ?? null)) ?? []
   const hasLatecomer = others.some(({ nodeid }) => !epoch.participants.some((each) => each.nodeid === nodeid))
   const isNeeded = votesIn(epoch, self.nodeid) && (hasLatecomer || successors(state).length > 0)
   if (isCommitted(state)) return isNeeded ? 'pending' : 'done'

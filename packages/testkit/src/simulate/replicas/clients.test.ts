@@ -26,7 +26,7 @@ const machine = defineMachine({
 const view: EntryBody = {
   type: 'view',
   ballot: { number: 1, nodeid: 1, incarnation: origin },
-  group: { random: 1, generation: noBallot },
+  group: { random: 1, generation: noBallot, replaced: [] },
   voters: { nodeids: [1], policy: 'majority' },
   participants: [{ nodeid: 1, pid: 100, incarnation: origin, role: 'learner', storeId: 0 }],
   members: [{ nodeid: 1, pid: 100, incarnation: origin }],

@@ -123,7 +123,7 @@ function recordOfOtherGroup({ nodeid, random }: Place, voters: VoterSet): Storag
     storeId,
     source: storeId,
     digest: null,
-    group: { random: random.bits53() || 1, generation: noBallot },
+    group: { random: random.bits53() || 1, generation: noBallot, replaced: [] },
     voters,
     promised: ballot,
     epoch: { ballot, participants: [] },

@@ -1,0 +1,82 @@
+// Sibling generations (docs/protocol.md, "Sibling generations").
+//
+// An operator who forces a round gives up the generations that the round knows of, and no others. Suppose that B is
+// forced while A is off, and later A while B is off. Both generations replace the first one, but neither replaces the
+// other. Each may have confirmed entries, and their ballots only count rounds, so nothing tells which one the clients
+// rely on. A view with such siblings is *split*: each generation keeps to itself, until an operator names the log that
+// continues.
+
+import { compareBallots } from '../../model/ballot.ts'
+import { type GroupId, sameGroup, unite } from '../../model/group.ts'
+import type { Conflict } from '../output.ts'
+import type { PrepareResponse, RoundState, State } from '../state.ts'
+import { areSiblings, isForced, replaces } from './generations.ts'
+
+/** Returns the generations that members of the view have named. Other groups than this replica's are left out. */
+function listGenerations({ view, self, group: own }: State): { nodeid: number; group: GroupId }[] {
+  const claims = [{ nodeid: self.nodeid, group: own }, ...(view?.claims.values() ?? [])]
+  return claims.flatMap(({ nodeid, group }) =>
+    group !== null && (own === null || own.random === group.random) ? { nodeid, group } : [],
+  )
+}
+
+/** Returns the siblings in the view that no other generation there replaces. Empty unless the view is split (R5.51). */
+function findSides(state: State): GroupId[] {
+  const newestFirst = listGenerations(state)
+    .map(({ group }) => group)
+    .sort((a, b) => compareBallots(b.generation, a.generation))
+  const latest: GroupId[] = []
+  for (const group of newestFirst)
+    if (!latest.some((each) => sameGroup(each, group) || replaces(each, group))) latest.push(group)
+  return latest.filter((group) => latest.some((each) => areSiblings(each, group)))
+}
+
+const isSplit = (state: State): boolean => findSides(state).length > 0
+
+/** Returns the nodes of each side, or `null` if the view is not split. */
+export function explainSplit(state: State): Conflict | null {
+  const named = listGenerations(state)
+  const sides = findSides(state)
+    .map((side) => unite(named.filter(({ group }) => sameGroup(group, side)).map(({ nodeid }) => nodeid)))
+    .sort(([a = 0], [b = 0]) => a - b)
+  return sides.length === 0 ? null : { reason: 'siblings', sides }
+}
+
+/** Whether a split view keeps this replica apart from the members of `group` (R5.51). */
+export function isApart(state: State, group: GroupId | null): boolean {
+  const isOwn = group === null || state.group === null ? group === state.group : sameGroup(group, state.group)
+  return !isOwn && isSplit(state)
+}
+
+/** Whether an operator has named the log that a round takes (R5.53). */
+export const isChoice = ({ force }: RoundState): boolean => force !== null && force.logOf !== null
+
+/** Whether a member holds a vote, and has kept running since it adopted its epoch. */
+const hasKeptRunning = ({ promise }: PrepareResponse): boolean =>
+  promise.role !== 'learner' && !promise.blank && promise.adoptedHere
+
+/** Whether a round may install an epoch in a split view: it is the choice, or continues a running side (R5.52). */
+export function mayInstallIfSplit(
+  state: State,
+  round: RoundState,
+  responses: readonly PrepareResponse[],
+): boolean {
+  if (round.force !== null) return isChoice(round)
+  const { group } = state
+  const isSide = group !== null && findSides(state).some((side) => sameGroup(side, group))
+  return isSide && responses.some(hasKeptRunning)
+}
+
+/**
+ * Whether a round waits beyond its collection timeout, because a late member may be a sibling that matters. This holds
+ * for a round that resumes a forced generation (R5.52), and for the choice (R5.53). Each takeover doubles the timeout,
+ * so a member that hangs delays such a round only for some seconds.
+ */
+export function awaitsSiblings(state: State, round: RoundState): boolean {
+  if (state.collectionMs >= state.timeouts.collectionMsMax) return false
+  if (round.force !== null) return isChoice(round) && isSplit(state)
+  const forced = [...round.promises.values()].filter(
+    ({ promise: { group } }) => group !== null && isForced(group),
+  )
+  return forced.length > 0 && !forced.some(hasKeptRunning)
+}
