@@ -98,7 +98,7 @@ export const faultsWithoutTest: readonly SeededFault[] = seededFaultNames.filter
 /** Some faults show only with certain settings. Each pattern matches the names of such faults. */
 const settings: readonly (readonly [RegExp, SettingChoice])[] = [
   [/^(quorum|alone|fencing|hand-over)-/, { policy: 'votequorum' }],
-  [/generation|^archived/, { operator: 'hasty' }],
+  [/generation|^sibling|^archived/, { operator: 'hasty' }],
   [/^unable|trial/, { upgrade: true }],
   [/stranger/, { strangers: 2 }],
 ]

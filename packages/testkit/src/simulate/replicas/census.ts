@@ -355,6 +355,8 @@ export const replicaEventKinds = [
   'stranger takes part',
   'REFUSE: stranger',
   'obstacle: groups',
+  'obstacle: siblings',
+  'operator chooses between sibling generations',
   'operator forces a round although voters are missing',
   'operator chooses whose log the group continues',
   'operator removes an obstacle',

@@ -1,8 +1,8 @@
 // The work of operators, including their mistakes: they change the voters, force a round, tune limits, and
 // install a newer build on a few nodes at a time.
 
-import type { ReplicaBounds, ReplicaLimits, ReplicaTimeouts } from '@quorate/core'
-import { allVoters, type Machine, sameNodes, unite } from '@quorate/core/simulation'
+import type { ReplicaBounds, ReplicaLimits, ReplicaTimeouts, VoterSet } from '@quorate/core'
+import { allVoters, findConflict, type Machine, sameNodes, unite } from '@quorate/core/simulation'
 import type { Random } from '../world/random.ts'
 import type { Group } from './group.ts'
 import type { Replica } from './replica.ts'
@@ -77,17 +77,39 @@ const namesLogOneIn = 3
  */
 export function forceInHaste(group: Group, random: Random): void {
   if (group.setting.operator !== 'hasty') return
-  // Forcing at a replica without a group would start a second group, and lose the first.
-  const replicas = [...group.replicas.values()].filter(
-    ({ nodeid, isStarted, state }) =>
-      isStarted && group.world.isResponsive(nodeid) && state.view !== null && state.group !== null,
-  )
+  const replicas = [...group.replicas.values()].filter((each) => mayForce(group, each))
   const troubled = replicas.filter(({ state }) => state.obstacle !== null)
   const replica = random.oneIn(anyReplicaOneIn) ? random.pick(replicas) : random.pick(troubled)
   if (replica === undefined) return
   const members = replica.state.view?.members ?? []
   force(group, replica, random.oneIn(namesLogOneIn) ? random.pick(members).nodeid : null)
 }
+
+/** With probability `1 / apartOneIn`, a hasty operator forces each side of a partition when a client acts. */
+const apartOneIn = 25
+
+/**
+ * Lets a hasty operator force this replica, and another one outside of its view. Single orders rarely result in sibling
+ * generations (R5.50). If the run changes voters, each side keeps only its own, so that it can commit.
+ */
+export function forceApart(group: Group, replica: Replica, random: Random): void {
+  const { operator, changes, disks } = group.setting
+  if (operator !== 'hasty' || !mayForce(group, replica) || !random.oneIn(apartOneIn)) return
+  const others = [...group.replicas.values()].filter(
+    (each) => mayForce(group, each) && !listPresent(replica).includes(each.nodeid),
+  )
+  if (others.length === 0) return
+  for (const side of [replica, random.pick(others)]) {
+    const nodeids = allVoters(side.state.voters).filter((nodeid) => listPresent(side).includes(nodeid))
+    force(group, side, null, changes && disks && nodeids.length > 0 ? { nodeids, policy: 'majority' } : null)
+  }
+}
+
+/** Forcing at a replica without a group would start a second group, and lose the first. */
+const mayForce = ({ world }: Group, { nodeid, isStarted, state }: Replica): boolean =>
+  isStarted && world.isResponsive(nodeid) && state.view !== null && state.group !== null
+
+const listPresent = ({ state }: Replica): number[] => state.view?.members.map(({ nodeid }) => nodeid) ?? []
 
 /**
  * Lets an operator force a round because of an obstacle that the group cannot remove itself. Does nothing while a
@@ -100,14 +122,33 @@ export function removeObstacle(group: Group, replica: Replica): void {
   force(group, replica, null)
 }
 
-function force(group: Group, replica: Replica, logOf: number | null): void {
+/**
+ * Lets an operator choose one of the sibling generations that a replica reports (R5.53). Returns false if no replica
+ * reports any.
+ */
+export function chooseSibling(group: Group): boolean {
+  const { random } = group.world.environment
+  const replicas = [...group.replicas.values()]
+  const reports = replicas.flatMap((replica) => {
+    const conflict = findConflict(replica.state)
+    return conflict?.reason === 'siblings' ? { replica, nodeids: conflict.sides.flat() } : []
+  })
+  if (reports.length === 0) return false
+  if (replicas.some(({ state }) => state.force !== null)) return true
+  const { replica, nodeids } = random.pick(reports)
+  group.census.count('operator chooses between sibling generations')
+  force(group, replica, random.pick(nodeids))
+  return true
+}
+
+function force(group: Group, replica: Replica, logOf: number | null, voters: VoterSet | null = null): void {
   const { loop, state } = replica
-  const present = state.view?.members.map(({ nodeid }) => nodeid) ?? []
+  const present = listPresent(replica)
   const missing = allVoters(state.voters).filter((nodeid) => !present.includes(nodeid))
   if (logOf !== null) group.census.count('operator chooses whose log the group continues')
   else if (missing.length > 0) group.census.count('operator forces a round although voters are missing')
   group.hasForced = true
-  loop.input({ type: 'force', force: { missing, logOf, voters: null } })
+  loop.input({ type: 'force', force: { missing, logOf, voters } })
   replica.settle()
 }
 

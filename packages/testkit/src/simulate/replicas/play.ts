@@ -8,7 +8,7 @@ import type { Statistics } from '../world/statistics.ts'
 import type { ReplicaEventKind } from './census.ts'
 import { manage, stopLeaving } from './cluster-manager.ts'
 import { Group, type Workload } from './group.ts'
-import { changeVoters, forceInHaste, strikeDuringChange, tune } from './operators.ts'
+import { changeVoters, forceApart, forceInHaste, strikeDuringChange, tune } from './operators.ts'
 import { calmStepsMax, Progress } from './progress.ts'
 import { Replica } from './replica.ts'
 import { nodeCount, type Setting } from './setting.ts'
@@ -70,6 +70,7 @@ export function play(options: PlayOptions): Played {
       if (replica === undefined) return
       group.workload.act(replica, random)
       changeVoters(group, replica, random)
+      forceApart(group, replica, random)
       manage(group, replica, random)
     },
     disturb: (nodeid, random) => {

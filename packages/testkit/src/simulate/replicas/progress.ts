@@ -6,7 +6,7 @@ import { awaitsVote, type State } from '@quorate/core/simulation'
 import type { World } from '../world/world.ts'
 import type { Group } from './group.ts'
 import type { Generation } from './invariants/generations.ts'
-import { removeObstacle, restartOutdated } from './operators.ts'
+import { chooseSibling, removeObstacle, restartOutdated } from './operators.ts'
 import type { Replica } from './replica.ts'
 import { replicaCount } from './setting.ts'
 import { isStranger, repairStrangers } from './strangers.ts'
@@ -44,6 +44,7 @@ export class Progress {
     this.#upgrade()
     restartOutdated(this.#group)
     if (this.#group.workload.actAtRest?.()) return false
+    if (chooseSibling(this.#group)) return false
     const stuck = [...this.#group.replicas.values()].find((replica) => this.#needsOperator(replica))
     const isOver = stuck === undefined ? this.#hasRecovered() : this.#putToOperator(stuck)
     if (isOver) this.#group.workload.finish?.()

@@ -267,7 +267,7 @@ interface Command extends Submitted {
 export interface Before
   extends Pick<
     State,
-    'active' | 'adoptions' | 'blank' | 'voters' | 'sawCommit' | 'promised' | 'certain' | 'possible'
+    'active' | 'adoptions' | 'blank' | 'group' | 'voters' | 'sawCommit' | 'promised' | 'certain' | 'possible'
   > {
   readonly epoch: Ballot
   readonly last: Index
@@ -292,6 +292,7 @@ export function watch({ engine }: Loop, nodeid: number, look: (step: Step) => vo
       active: state.active,
       adoptions: state.adoptions,
       blank: state.blank,
+      group: state.group,
       voters: state.voters,
       sawCommit: state.sawCommit,
       promised: state.promised,

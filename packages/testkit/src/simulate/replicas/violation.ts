@@ -3,7 +3,7 @@
 /**
  * The violated rule:
  *
- * - `I1` to `I11`: an invariant of docs/protocol.md, section 13.
+ * - `I1` to `I12`: an invariant of docs/protocol.md, section 13.
  * - `R5.12`: a participant has missed a message of its epoch.
  * - `R7.5`: a replica has counted a voter's ack that is above the limit in that voter's PROMISE.
  * - `stopped`: a replica has stopped, or has reported an obstacle that cannot occur in this run.
@@ -13,7 +13,7 @@
  * - `your invariant`: the caller's own invariant.
  */
 export type InvariantName =
-  | `I${1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11}`
+  | `I${1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11 | 12}`
   | 'R5.12'
   | 'R7.5'
   | 'stopped'

@@ -7,6 +7,7 @@ import type { Step } from '../replica.ts'
 import { Violation } from '../violation.ts'
 import { Generations } from './generations.ts'
 import { Memory } from './memory.ts'
+import { Overrides } from './overrides.ts'
 import { AckBounds, Ballots } from './promises.ts'
 
 /** Obstacles that must never occur, except `version` in runs with upgrades, and `groups` in runs with strangers. */
@@ -16,6 +17,7 @@ export class Invariants {
   readonly generations: Generations
   readonly #ballots = new Ballots()
   readonly #ackBounds = new AckBounds()
+  readonly #overrides = new Overrides()
   readonly #memory: Memory
   readonly #impossible: ReadonlySet<string>
 
@@ -32,7 +34,9 @@ export class Invariants {
     this.generations.started(nodeid, state)
   }
 
-  stepped({ nodeid, before, input, state, outputs }: Step): void {
+  stepped(step: Step): void {
+    const { nodeid, before, input, state, outputs } = step
+    this.#overrides.stepped(step)
     this.#ballots.stepped(nodeid, before, state, outputs)
     this.#ackBounds.stepped(nodeid, before, state, outputs)
     this.#memory.stepped(nodeid, input, state)
