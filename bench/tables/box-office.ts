@@ -42,7 +42,7 @@ export class BoxOffice {
     this.#apply({
       type: 'view',
       ballot: { number: 1, nodeid: 1, incarnation: origin },
-      group: { random: 1, generation: noBallot },
+      group: { random: 1, generation: noBallot, replaced: [] },
       voters: { nodeids: [1], policy: 'majority' },
       participants: [{ ...member, role: 'voter', storeId: 1 as never }],
       members: [member],

@@ -54,6 +54,8 @@ export const responseMeanings: Readonly<Record<string, string>> = {
   rejected: 'The change of the voters or the `force` would do harm, or is needless. The message says why.',
   'run-ended': 'The run has ended or was given up. Stop its handler.',
   'second-command': 'An operation has tried to submit a second command. Do all changes in one reducer.',
+  siblings:
+    '`force`: the group was forced separately on several nodes. The message says how to choose one side.',
   superseded: 'The group was upgraded, forced or restored since this event. Start the stream over.',
   'tls-needed': 'Other hosts must use HTTPS.',
   'token-used': 'Another host has used this join token.',
@@ -74,7 +76,7 @@ export const responseMeanings: Readonly<Record<string, string>> = {
   'too-old': 'This node no longer has the entries after this event. Ask another node, or start over.',
   unauthorized: 'The token is missing, unknown, revoked or expired.',
   unconfirmed:
-    '`force`: the group works, or would lose a voter for good. The message suggests an order, and says when to add `--yes`.',
+    '`force`: the group works, or would lose a voter or the data of a side. The message suggests an order, and says when to add `--yes`.',
   undecided: 'The order of `force` has no outcome yet. Look at `quorate status` before you repeat it.',
   'unknown-token': 'The join token is unknown, expired or revoked.',
   'unmanaged-cluster': '`quorate cluster` does not manage the corosync.conf of this node.',
@@ -96,6 +98,7 @@ export const outageMeanings: Readonly<Record<string, string>> = {
   'no-quorum': 'A majority of the voters is missing.',
   'no-such-log': '`quorate force`: the node of `--log-of` is not present.',
   'no-voter': '`quorate force`: none of the new voters is present.',
+  siblings: 'The group was forced separately on several nodes. An operator must choose whose data to keep.',
   strangers:
     'Some voters have another policy or list of voters, or belong to another group with the same name.',
   'two-votes': 'Two processes claim the vote of the same node.',

@@ -32,7 +32,9 @@ export const forceCommand = define.command({
     yes: z
       .boolean()
       .optional()
-      .describe('Confirms an order to a group that works, or a change of the voters with votequorum'),
+      .describe(
+        'Confirms an order to a group that works or has several histories, or a change of the voters with votequorum',
+      ),
   }),
   result: z
     .object({
@@ -90,10 +92,14 @@ export async function force(
 /**
  * Rejects an order that is needless, cannot work, or lacks a confirmation. Suggests one that the node accepts.
  *
- * @throws {RequestError} `rejected`, `no-quorum`, `unconfirmed`
+ * @throws {RequestError} `rejected`, `no-quorum`, `siblings`, `unconfirmed`
  */
 function checkOrder(order: Order, status: ReplicaStatus): void {
-  const { primary, voters, upToDate } = status
+  const { primary, voters, upToDate, conflict } = status
+  if (conflict?.reason === 'siblings') {
+    checkChoice(order, status, conflict)
+    return
+  }
   const working = upToDate.filter((nodeid) => !order.missing?.includes(nodeid))
   if (primary && voters.policy === 'majority' && isQuorum(voters, working))
     throw new RequestError(409, 'rejected', needless())
@@ -106,10 +112,32 @@ function checkOrder(order: Order, status: ReplicaStatus): void {
         'A missing node can keep its vote, and use it when it returns. To continue that way, give the following order',
       { ...better, voters: undefined },
     )
-  if (why === null) return
-  const message = `Nothing is forced: ${why}. ${primary ? 'Give the following order' : instead}`
-  throw new RequestError(409, 'no-quorum', message, { details: { order: better } })
+  if (why !== null) throw impossible(`${why}. ${primary ? 'Give the following order' : instead}`, better)
 }
+
+/**
+ * Checks an order in a view with sibling generations (R5.53). Only a node of the chosen side accepts it, because the
+ * others do not know whether the voters of that side are present.
+ */
+function checkChoice(
+  order: Order,
+  status: ReplicaStatus,
+  conflict: Extract<Obstacle, { reason: 'siblings' }>,
+): void {
+  if (order.logOf !== status.self.nodeid)
+    throw new RequestError(409, 'siblings', `Nothing is forced: ${describeObstacle(conflict)}`)
+  const { why, better } = completeOrder(order, status)
+  if (why !== null) throw impossible(`${why}. ${instead}`, better)
+  const others = conflict.sides.filter((side) => !side.includes(status.self.nodeid)).flat()
+  if (!order.yes)
+    throw unconfirmed(
+      `the group would lose all changes that were confirmed only on ${nameNodes(others)}. If you want that, give the following order`,
+      { ...order, yes: true },
+    )
+}
+
+const impossible = (why: string, order: Order): RequestError =>
+  new RequestError(409, 'no-quorum', `Nothing is forced: ${why}`, { details: { order } })
 
 const unconfirmed = (why: string, order: Order): RequestError =>
   new RequestError(409, 'unconfirmed', `Nothing is forced: ${why}`, { details: { order } })

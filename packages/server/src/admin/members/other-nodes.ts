@@ -28,8 +28,11 @@ interface Probe {
  * @throws {RequestError} `majority-elsewhere`; `node-unverified`: a node accepts connections, but its state is unknown
  */
 export async function checkOtherNodes(node: ServiceNode, endpoint: Endpoint): Promise<string[]> {
+  const { conflict } = node.replica.status
+  // Siblings take part in the round that chooses between them, so they cannot continue separately.
+  const present = [node.nodeid, ...(conflict?.reason === 'siblings' ? conflict.sides.flat() : [])]
   const others = node.status.nodes.filter(
-    (each) => each.node !== node.nodeid && (each.state === 'silent' || each.state === 'ready'),
+    (each) => !present.includes(each.node) && (each.state === 'silent' || each.state === 'ready'),
   )
   const probes = await Promise.all(others.map((each) => probeNode(node, endpoint, each)))
   const working = probes.find(({ state }) => state === 'majority')

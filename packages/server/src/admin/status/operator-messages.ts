@@ -17,7 +17,7 @@ export const describeFinding = ({ message, hint }: Finding): string => `${messag
  * have timed out.
  */
 export function explainOutage(status: ReplicaStatus): Finding {
-  const { ended, primary, members, catchingUp, obstacle } = status
+  const { ended, primary, members, catchingUp } = status
   if (ended !== null)
     return {
       code: ended.code,
@@ -42,10 +42,16 @@ export function explainOutage(status: ReplicaStatus): Finding {
     const message = `This replica is catching up from entry ${from} to ${to}${progress}`
     return { code: 'catching-up', message, hint: 'Wait, and do not restart any node meanwhile' }
   }
+  const obstacle = status.obstacle ?? status.conflict
   if (obstacle === null) return explainRound(status)
+  return explainObstacle(obstacle, 'Nothing can be committed here')
+}
+
+/** @param effect starts the message, and is followed by the cause */
+export function explainObstacle(obstacle: Obstacle, effect: string): Finding {
   const [cause, ...rest] = describeObstacle(obstacle).split(': ')
   const hint = rest.join(': ').replace(/^./, (first) => first.toUpperCase())
-  return { code: obstacle.reason, message: `Nothing can be committed here: ${cause}`, hint }
+  return { code: obstacle.reason, message: `${effect}: ${cause}`, hint }
 }
 
 /** The round of this view has not ended, so no obstacle is known yet. */

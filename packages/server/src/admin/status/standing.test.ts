@@ -13,6 +13,7 @@ const healthy = {
   primary: true,
   ended: null,
   obstacle: null,
+  conflict: null,
   catchingUp: null,
   members: [{ nodeid: 1, pid: 1 }],
   applied: 100,
@@ -20,6 +21,15 @@ const healthy = {
   divergences: 0,
   slowConsumers: [],
 } as unknown as ReplicaStatus
+
+test('a node reports a rival history, whether it serves or not', () => {
+  for (const conflict of [
+    { reason: 'siblings', sides: [[1], [2]] },
+    { reason: 'strangers', nodeids: [2], data: 'both' },
+  ] as const)
+    for (const primary of [true, false])
+      is(sumUp([...findNodeProblems({ ...healthy, primary, conflict })], []).code, conflict.reason)
+})
 
 test('a node that otherwise works reports a slow disk, a hanging consumer and a wrong state', () => {
   const codeOf = (changes: object): string =>

@@ -3,7 +3,13 @@
 import type { NodeReport, Problem, Standing, Status } from '@quorate/client'
 import type { ReplicaStatus } from '@quorate/core'
 import { cliName } from '../../service/cli-name.ts'
-import { describeFinding, explainOutage, type Finding, nameNodes } from './operator-messages.ts'
+import {
+  describeFinding,
+  explainObstacle,
+  explainOutage,
+  type Finding,
+  nameNodes,
+} from './operator-messages.ts'
 
 /** A disk or a node that lags by more than this is too slow. */
 export const lagMs = 5_000
@@ -27,6 +33,8 @@ export function* findNodeProblems(status: ReplicaStatus): Iterable<Problem> {
   if (ended === null && stored !== null && stored.waitingMs > lagMs)
     yield own('slow-disk', `A write has waited for the disk for ${formatSeconds(stored.waitingMs)}`, diskHint)
   if (!primary || ended !== null) yield critical(self.nodeid, explainOutage(status))
+  else if (status.conflict !== null)
+    yield critical(self.nodeid, explainObstacle(status.conflict, 'This node serves one of several histories'))
   for (const { pid, name } of slowConsumers.slice(0, 1))
     yield own(
       'slow-consumer',

@@ -28,6 +28,9 @@ Never run it on a host that was removed from the group: if it returns, its old d
 The node first asks the missing nodes. It stops if one has a majority, or responds but cannot be verified.
 It names those that it could not ask: their silence proves nothing.
 
+If the group was forced separately on several nodes, each side keeps its data, and "${cli} status" reports
+this when they meet. Choose one: on a node of that side, name this node with --log-of, and add --yes.
+
 With the policy majority, --voters names the nodes that remain. While the group works, use "${cli} members"
 instead: it changes the voters, and loses nothing.
 
@@ -46,7 +49,10 @@ export function forceCommand(cli: Command, shell: Shell): void {
     )
     .option('--log-of <node>', 'node whose log to use, if the logs differ', wholeNumber({ min: 1 }))
     .option('--split', 'do not ask the missing nodes. If they have a majority, there are then two groups')
-    .option('--yes', 'confirm an order to a group that works, or one that drops a voter with votequorum')
+    .option(
+      '--yes',
+      'confirm an order to a group that works, or one that chooses a side or drops a voter with votequorum',
+    )
     .option('--json', 'print the response of the node as JSON')
     .addOption(
       readEnvironment(

@@ -1,0 +1,145 @@
+// Two hosts on real daemons, each of which is forced while the other is off (docs/protocol.md, "Sibling generations").
+// The operator does only what `quorate status` prints.
+
+import { join } from 'node:path'
+import { type Status, StoreClient } from '@quorate/client'
+import { CorosyncCluster } from '@quorate/testkit'
+import { equal, is, match, ok } from 'uvu/assert'
+import { temporaryFolder } from '../../scripts/temporary-folder.ts'
+import { clusterTest, longTokenMs } from '../support/cluster-test.ts'
+import { port, program, ServiceProcess } from '../support/service-process.ts'
+import { hangLimitMs, waitUntil } from '../support/wait-until.ts'
+
+const test = clusterTest('a force on each of two hosts')
+
+const folder = temporaryFolder('forced-twice')
+const socketOn = (nodeid: number): string => join(folder, `${nodeid}.socket`)
+
+let cluster: CorosyncCluster
+const services = new Map<number, ServiceProcess>()
+const crashes: string[] = []
+let lastRevision = 0
+
+function startService(nodeid: number): void {
+  const service = new ServiceProcess(cluster.node(nodeid), {
+    storage: join(folder, `${nodeid}`),
+    options: ['--operator', socketOn(nodeid), '--policy', 'votequorum'],
+    note: (line) => console.error(`${nodeid}: ${line}`),
+    onCrash: (how) => crashes.push(`node ${nodeid}: ${how}`),
+  })
+  services.set(nodeid, service)
+}
+
+async function losePower(nodeid: number): Promise<void> {
+  await services.get(nodeid)?.kill('SIGKILL')
+  await cluster.node(nodeid).daemon.kill('SIGKILL')
+}
+
+async function boot(nodeid: number): Promise<void> {
+  await cluster.node(nodeid).daemon.start()
+  startService(nodeid)
+}
+
+/** Runs a command line such as `quorate status` on a host. Returns its exit code, and its output as one line. */
+async function run(nodeid: number, line: string): Promise<{ code: number | null; output: string }> {
+  const args = line.split(' ').slice(1)
+  const socket =
+    args[0] === 'force' ? ['--operator', socketOn(nodeid)] : ['--url', `unix:${socketOn(nodeid)}`]
+  const { code, stdout, stderr } = await cluster
+    .node(nodeid)
+    .exec(process.execPath, [...process.execArgv, program, ...args, ...socket], { timeoutMs: hangLimitMs })
+  return { code, output: `${stdout}${stderr}`.replaceAll(/\s+/g, ' ') }
+}
+
+async function succeed(nodeid: number, line: string): Promise<void> {
+  const { code, output } = await run(nodeid, line)
+  is(code, 0, output)
+}
+
+async function untilStanding(nodeid: number, code: string, quorum: boolean): Promise<void> {
+  let status: Status | undefined
+  await waitUntil(
+    async () => {
+      const url = `http://127.0.0.1:${port}/queries/admin/status`
+      const { stdout } = await cluster.node(nodeid).exec('curl', ['--silent', url])
+      status = stdout === '' ? undefined : JSON.parse(stdout).result
+      return status?.standing.code === code && status.quorum === quorum
+    },
+    () => `node ${nodeid}: ${JSON.stringify(status)}`,
+  )
+}
+
+const connect = (nodeid: number): StoreClient =>
+  new StoreClient({
+    urls: [`unix:${socketOn(nodeid)}`],
+    responseTimeoutMs: hangLimitMs,
+    deadlineMs: hangLimitMs,
+  })
+
+/** Appends a word to the one key. Revisions serve as fencing tokens, so they must never fall. */
+async function append(nodeid: number, word: string): Promise<string> {
+  await using client = connect(nodeid)
+  const words = `${(await client.get('words'))?.value ?? ''} ${word}`.trim()
+  const revision = await client.put('words', words)
+  ok(revision > lastRevision, `revision ${revision} follows ${lastRevision}`)
+  lastRevision = revision
+  return words
+}
+
+/** Both hosts lose power. Host 2 is forced, and dies. Host 1 is forced, and serves. Then host 2 returns. */
+async function forceInTurn(): Promise<void> {
+  await losePower(1)
+  for (const nodeid of [2, 1]) {
+    await losePower(2)
+    await boot(nodeid)
+    await untilStanding(nodeid, 'no-quorum', false)
+    await succeed(nodeid, `quorate force --missing ${3 - nodeid}`)
+    await append(nodeid, `only-${nodeid}`)
+  }
+  await boot(2)
+  await untilStanding(2, 'siblings', false)
+  await untilStanding(1, 'siblings', true)
+}
+
+async function followAdvice(kept: number): Promise<void> {
+  const { output } = await run(1, 'quorate status')
+  const command = new RegExp(`To keep the data of node ${kept}, run \`(.+?)\` there`).exec(output)?.[1]
+  ok(command, output)
+  await succeed(kept, command)
+  for (const nodeid of [1, 2]) await untilStanding(nodeid, 'ok', true)
+}
+
+test('the live host keeps its data and serves when the abandoned host returns', async () => {
+  cluster = await CorosyncCluster.start({ nodes: 2, tokenMs: longTokenMs, quorum: { twoNode: true } })
+  for (const nodeid of [1, 2]) startService(nodeid)
+  await untilStanding(1, 'ok', true)
+  await append(1, 'both')
+  await forceInTurn()
+  is(await append(1, 'met'), 'both only-1 met')
+  equal([await services.get(1)?.isReady(), await services.get(2)?.isReady()], [true, false])
+})
+
+test('an order that does not choose, or is not confirmed, changes nothing', async () => {
+  match((await run(2, 'quorate force --missing 1')).output, /Nothing is forced: .* force --log-of 1 --yes/)
+  match((await run(2, 'quorate force --log-of 2')).output, /Nothing is forced: .* only on node 1.* --yes/)
+  await untilStanding(2, 'siblings', false)
+})
+
+test('the advised command keeps the live data on both hosts', async () => {
+  await followAdvice(1)
+  is(await append(2, 'chosen'), 'both only-1 met chosen')
+})
+
+test('the operator can also choose the host that waits', async () => {
+  await forceInTurn()
+  await followAdvice(2)
+  is(await append(1, 'again'), 'both only-1 met chosen only-2 again')
+  equal(crashes, [])
+})
+
+test.after(async () => {
+  for (const service of services.values()) await service.kill('SIGKILL')
+  await cluster?.close()
+})
+
+test.run()
