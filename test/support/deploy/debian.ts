@@ -19,10 +19,10 @@ const configureScript = `
   cp .ssh/id_ed25519.pub .ssh/authorized_keys
   echo "StrictHostKeyChecking accept-new" >"$1/etc/ssh/ssh_config.d/test.conf"`
 
-/** Downloads the dependencies of Quorate's package, and pcs, so that apt can install them without a network. */
+/** Downloads the dependencies of Quorate's package, pcs and the qdevice, so that apt can install them without a network. */
 const downloadScript = `
   APT_CONFIG="$MMDEBSTRAP_APT_CONFIG" apt-get install --yes --quiet --download-only corosync adduser pcs pacemaker pacemaker-cli-utils \\
-    pacemaker-cli-utils`
+    corosync-qdevice corosync-qnetd`
 
 /**
  * Installs Debian 12 into the empty folder `path`.

@@ -67,11 +67,22 @@ export class Host {
 
   /** Kills all processes of the host, and boots it with the same files. Does not wait for its services. */
   async losePower(): Promise<void> {
-    const before = this.#init
+    await this.cutPower()
+    await this.restorePower()
+  }
+
+  /** Kills all processes of the host. It keeps its files, and stays off until `restorePower`. */
+  async cutPower(): Promise<void> {
+    // While the boot script is stopped, it cannot boot the host again.
+    this.#container.kill('SIGSTOP')
     await this.exec('systemctl reboot --force --force')
-    await waitUntil(
-      async () => this.#init !== before && (await this.exec('systemctl show-environment')).code === 0,
-    )
+    await waitUntil(() => Number.isNaN(this.#init))
+  }
+
+  /** Boots the host after `cutPower`. Does not wait for its services. */
+  async restorePower(): Promise<void> {
+    this.#container.kill('SIGCONT')
+    await waitUntil(async () => (await this.exec('systemctl show-environment')).code === 0)
   }
 
   async #untilRunning(): Promise<void> {
@@ -109,7 +120,8 @@ export class Host {
   async powerOff(): Promise<void> {
     if (this.#container.exitCode !== null || this.#container.signalCode !== null) return
     const ended = once(this.#container, 'exit')
-    process.kill(this.#init, 'SIGKILL')
+    // After `cutPower`, only the boot script is left.
+    process.kill(this.#init || (this.#container.pid as number), 'SIGKILL')
     await ended
   }
 
