@@ -287,7 +287,8 @@ test('a host is not removed while it votes here, even if it does not run the ser
 })
 
 test('on two hosts, a new group needs a choice of its policy', async () => {
-  for (const id of [1, 2]) await host(id).run('tickets uninstall; rm -r /var/lib/tickets')
+  for (const id of [1, 2])
+    await host(id).run('systemctl stop tickets; tickets uninstall; rm -r /var/lib/tickets')
   await failToInstall('./tickets.mjs install', /QUORATE_POLICY=votequorum/)
   for (const id of [1, 2]) host(id).write('/etc/default/tickets', 'QUORATE_POLICY=votequorum\n')
   equal(JSON.parse(await host(2).run('./tickets.mjs install --json')), { state: 'bootstrap', missing: [1] })

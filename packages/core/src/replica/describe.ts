@@ -7,8 +7,11 @@ import type { Warning } from './events.ts'
 /** The names of the commands that a hint may advise. */
 interface Commands {
   readonly force: string
+  /** Reports that the replica on a node has stopped. */
   fenced(nodeid: number): string
   choose(nodeid: number): string
+  /** Reports to all groups that a host is off. */
+  fencedHost(nodeid: number): string
 }
 
 type ObstacleTexts = {
@@ -80,10 +83,11 @@ const evidenceTexts: {
   complete: (missing) =>
     `this node has all data, but Corosync has no quorum without ${nodes(missing)}: start ${them(missing)}, or restore the ` +
     `network. Or, once ${theyAre(missing)} certainly off, and unless the group was forced there, run \`pcs quorum unblock\`. ` +
-    'Without pcs or wait_for_all, see docs/pacemaker.md',
-  'awaits-fencing': (_, nodeids, { fenced }) =>
+    'With a qdevice, or without pcs or wait_for_all, see docs/pacemaker.md',
+  'awaits-fencing': (_, nodeids, { fenced, fencedHost }) =>
     `${cutOff(nodeids)}. This node has all data: start ${nodes(nodeids)}, or restore the network. Or, once ` +
-    `${theyAre(nodeids)} certainly off, or the service there has stopped, continue with ${nodeids.map(fenced).join(' and ')}. ` +
+    `${theyAre(nodeids)} certainly off, let all services continue with ${nodeids.map(fencedHost).join(' and ')}. ` +
+    `If only this service has stopped there, use ${nodeids.map(fenced).join(' and ')}. ` +
     'Do not restart this node before that',
   unknown: (_, nodeids, { force }) =>
     `${cutOff(nodeids)}. This node cannot know whether ${nodes(nodeids)} continued without it: ${startOrForce(nodeids, force)}`,
@@ -148,11 +152,13 @@ export function describeObstacle(obstacle: Obstacle, cli?: string): string {
           force: 'replica.force',
           fenced: (nodeid) => `replica.reportFenced(${nodeid})`,
           choose: (nodeid) => `replica.force({ logOf: ${nodeid} })`,
+          fencedHost: (nodeid) => `reportFenced(${nodeid}) of each replica`,
         }
       : {
           force: `\`${cli} force --help\``,
           fenced: (nodeid) => `\`${cli} fenced ${nodeid}\``,
           choose: (nodeid) => `\`${cli} force --log-of ${nodeid} --yes\``,
+          fencedHost: (nodeid) => `\`${cli} fenced --all ${nodeid}\``,
         },
   )
 }

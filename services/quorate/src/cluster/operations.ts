@@ -299,7 +299,7 @@ function checkOtherVotes(groups: NonNullable<ServiceNode['otherGroups']>, nodeid
       const step =
         policy === 'majority' && voters.length > 1
           ? `First run "${cli} members remove ${nodeid}". If that host is up, also run "${cli} uninstall" there, and move its data away`
-          : `That group cannot give up this voter. First run "${cli} backup", and "${cli} uninstall" on all hosts. Restore the backup after the removal`
+          : `That group cannot give up this voter. First run "${cli} backup", and then "systemctl stop ${cli}" and "${cli} uninstall" on all hosts. Restore the backup after the removal`
       return `Node ${nodeid} votes in the group ${group}. ${step}`
     })
   if (steps.length > 0) throw new RequestError(409, 'votes-elsewhere', [...new Set(steps)].join('. '))

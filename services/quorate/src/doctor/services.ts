@@ -2,22 +2,16 @@
 
 import { ServiceError, type Status } from '@quorate/client'
 import {
+  type AskedService,
+  askService,
   findServiceProblem,
-  GroupClient,
-  type HostService,
   listServices,
   unresponsive,
 } from '@quorate/server/commands'
 import { describeAbsence, listAbsentServices } from '../cluster/absent-services.ts'
 import type { ClusterClient } from '../cluster/client.ts'
-import { checkTimeoutMs, failed, ok, skipped, type Verdict, type Verdicts, warning } from './findings.ts'
+import { failed, ok, skipped, type Verdict, type Verdicts, warning } from './findings.ts'
 import { checkFencing } from './safeguards.ts'
-
-interface Checked {
-  readonly name: string
-  /** `null` if the service does not respond. */
-  readonly status: Status | null
-}
 
 /** @param own the status of `quorate`, and its client */
 export async function checkServices(
@@ -27,7 +21,7 @@ export async function checkServices(
 ): Promise<Verdicts> {
   const installed = listServices().filter(({ name }) => name !== 'quorate')
   const isRoot = process.getuid?.() === 0
-  const checked = isRoot ? await Promise.all(installed.map(ask)) : []
+  const checked = isRoot ? await Promise.all(installed.map(askService)) : []
   const verdicts = own === null ? {} : await checkAbsent(client, signal)
   for (const { name } of installed)
     verdicts[`service ${name}`] = judge(checked.find((each) => each.name === name))
@@ -57,22 +51,7 @@ async function checkAbsent(client: ClusterClient, signal: AbortSignal): Promise<
   )
 }
 
-async function ask({ name, url }: HostService): Promise<Checked> {
-  await using client = new GroupClient({
-    urls: [url],
-    webSocket: false,
-    deadlineMs: 1,
-    responseTimeoutMs: checkTimeoutMs,
-  })
-  try {
-    return { name, status: await client.status() }
-  } catch (error) {
-    if (!(error instanceof ServiceError)) throw error
-    return { name, status: null }
-  }
-}
-
-function judge(checked: Checked | undefined): Verdict {
+function judge(checked: AskedService | undefined): Verdict {
   if (checked === undefined) return skipped('Only root can ask this service', 'Run this command as root')
   const { name, status } = checked
   if (status === null) {

@@ -132,7 +132,7 @@ export class RingHealth {
         `If Corosync does not run there, see ${lookElsewhere}. Otherwise check ${linkHint}. ` +
         `Until the link works, stop Corosync on node ${toStop} only: run "systemctl stop corosync" there. ` +
         'If this takes more than a minute, as it can under Pacemaker, disconnect that host from all others. ' +
-        'Stop at most one host, and none if the others would lack a majority. After the repair, run "systemctl start corosync", or under pcs "pcs cluster start"',
+        'Stop at most one host, and none if the others would lack a majority in any service. After the repair, run "systemctl start corosync", or under pcs "pcs cluster start"',
     }
   }
 

@@ -13,6 +13,7 @@ import {
 import { listServices } from '../host/services.ts'
 import { GroupClient } from './group-client.ts'
 import { findNode } from './node.ts'
+import { noteBlockedServices } from './other-services.ts'
 import { forShell, type Shell, unlessAborted, withClient } from './shell.ts'
 
 const notes = `
@@ -46,7 +47,11 @@ export function fencedCommand(cli: Command, shell: Shell): void {
     .addHelpText('after', notes)
     .action((given, { at, all, json }, self) => {
       const fencing = { given, atMs: at ?? Date.now(), isAlert: at !== undefined, json }
-      if (!all) return withClient(GroupClient, self, shell, (client) => reportTo(client, fencing, shell))
+      if (!all)
+        return withClient(GroupClient, self, shell, async (client) => {
+          await reportTo(client, fencing, shell)
+          await noteBlockedServices(client.nodes.current.url, shell)
+        })
       if (self.getOptionValueSource('url') === 'cli') throw new UsageError('--all cannot be used with --url.')
       return unlessAborted(shell.signal, () => reportToAll(fencing, shell))
     })

@@ -16,6 +16,7 @@ import {
 } from '../command-line/index.ts'
 import { defaultSocket } from '../command-line/nodes.ts'
 import { quote } from '../command-line/shell-words.ts'
+import { noteBlockedServices } from './other-services.ts'
 import { announceWait, type Shell } from './shell.ts'
 import { prepareAdminCall } from './single-calls.ts'
 
@@ -35,7 +36,9 @@ With the policy majority, --voters names the nodes that remain. While the group 
 instead: it changes the voters, and loses nothing.
 
 With the policy votequorum, first see whether "${cli} status" advises something safer. Give only --missing:
-a missing node then votes again when it returns. A node that --voters omits loses its vote for good.`
+a missing node then votes again when it returns. A node that --voters omits loses its vote for good.
+
+Each service has its own group. The command names the others on this host that still do not work.`
 
 export function forceCommand(cli: Command, shell: Shell): void {
   cli
@@ -67,6 +70,7 @@ export function forceCommand(cli: Command, shell: Shell): void {
       const response = await send(operator, { missing, voters, logOf, split, yes }, shell)
       for (const warning of response.warnings) shell.problem(plain(`Warning: ${warning}`))
       await shell.out(asJson ? JSON.stringify(response) : describe(response, shell))
+      await noteBlockedServices(`unix:${operator}`, shell)
     })
 }
 

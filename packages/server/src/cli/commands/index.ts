@@ -30,13 +30,14 @@ export {
 } from '../host/corosync-conf.ts'
 export { execute } from '../host/execute.ts'
 export { readIfExists, replaceFile } from '../host/files.ts'
-export { type HostService, listServices } from '../host/services.ts'
+export { listServices } from '../host/services.ts'
 export { findServiceProblem, hasServiceUnit, unresponsive } from '../host/unit-state.ts'
 export { listSettings } from './config.ts'
 export { Failover } from './failover.ts'
 export { GroupClient } from './group-client.ts'
 export { describeTolerance } from './members.ts'
 export { findNode } from './node.ts'
+export { type AskedService, askService } from './other-services.ts'
 export { peerHint, probeAny } from './probe.ts'
 export {
   announceWait,

@@ -1,17 +1,21 @@
 // The command `node`: takes a node out of work for maintenance, and back in.
 
 import { hostname } from 'node:os'
-import { type Drain, type DrainResponse, ServiceError } from '@quorate/client'
+import { type Drain, type DrainResponse, ServiceError, type Status } from '@quorate/client'
 import { pause } from '@quorate/client/base'
+import { findDependence } from '../../admin/members/remaining-voters.ts'
 import { duration } from '../command-line/duration.ts'
 import { CliError, type Command, plain, UsageError } from '../command-line/index.ts'
+import { listServices } from '../host/services.ts'
 import { GroupClient } from './group-client.ts'
+import { askOtherServices, askService } from './other-services.ts'
 import { noteInterruption, type Shell, withClient } from './shell.ts'
 
 const drainNotes = (cli: string): string => `
 The node takes no new work, lets its running work finish, and hands its leadership over. It still votes
 and serves clients, but /readyz fails. The drain survives restarts, until "${cli} node resume".
-Ctrl-C and --timeout cancel only the wait.
+Ctrl-C and --timeout cancel only the wait. At the end, the command warns if the group, or another service
+on this host, could not work without the node.
 
 Stopping or upgrading the service drains automatically, for up to 60 s. Use this command for longer work.`
 
@@ -49,6 +53,9 @@ export function nodeCommands(cli: Command, shell: Shell): void {
             `Node ${first.node} stays drained. To undo this: ${shell.name} node resume ${first.node}`,
           )
           await followDrain(client, first, { json, endMs }, shell)
+          const others = await askOtherServices(client.nodes.current.url)
+          for (const status of [await client.status(), ...others.map((each) => each.status)])
+            if (status !== null) warnBeforeStop(status, first.node, shell)
         },
         { role: 'reader', prefixes: null },
       ),
@@ -69,6 +76,22 @@ export function nodeCommands(cli: Command, shell: Shell): void {
     )
 
   for (const each of group.commands) shell.addConnectionOptions(each)
+
+  // The Debian package runs this command before it stops the service: see quorate.prerm.
+  group
+    .command('before-stop', { hidden: true })
+    .description('warn if the group cannot work without the node on this host')
+    .action(async () => {
+      const own = listServices().find(({ name }) => name === shell.name)
+      const status = own && (await askService(own)).status
+      if (!status) throw new CliError(1, 'The node does not respond, so its group may need it')
+      warnBeforeStop(status, status.node, shell)
+    })
+}
+
+function warnBeforeStop(status: Status, nodeid: number, shell: Shell): void {
+  const dependence = findDependence(status, nodeid)
+  if (dependence !== null) shell.problem(plain(`Warning: ${dependence.message}`))
 }
 
 /**

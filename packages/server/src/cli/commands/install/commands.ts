@@ -3,6 +3,7 @@
 import { existsSync, readFileSync, renameSync, rmSync } from 'node:fs'
 import { ServiceError, type Status } from '@quorate/client'
 import { pause } from '@quorate/client/base'
+import { findDependence } from '../../../admin/members/remaining-voters.ts'
 import { ownBuild } from '../../build/own-build.ts'
 import { CliError, type Command, plain } from '../../command-line/index.ts'
 import { defaultSocket } from '../../command-line/nodes.ts'
@@ -48,6 +49,10 @@ no node that the group needs because other voters are away. It keeps the old bui
 Run it as root on one host after the other. It works like "install" of the previous build, so a second rollback
 undoes the first. It changes nothing if the node reports that the group already runs a version that the
 previous build lacks. If the node is down, only the start of the previous build can show this.`
+  const uninstallNotes = `
+The node keeps its vote. To take it away first, run "${service.name} members remove". The command changes nothing
+if the group cannot work without this node. To remove the service from all hosts, first run
+"systemctl stop ${service.name}" on each.`
 
   async function run(allowsRoot: boolean, json: boolean | undefined): Promise<void> {
     const start = await install(service, own, allowsRoot, shell)
@@ -91,10 +96,13 @@ previous build lacks. If the node is down, only the start of the previous build 
     .command('uninstall')
     .description('stop the service on this host, and remove it; keeps its data and its settings')
     .option('--json', 'print the result as JSON')
-    .addHelpText('after', `\nThe node keeps its vote: see "${service.name} members remove".`)
+    .addHelpText('after', uninstallNotes)
     .action(async ({ json }) => {
       await checkOwnership(service)
+      const wasInstalled = existsSync(paths.unit)
+      const status = await checkRemainingVoters('uninstall', shell)
       await removeService(service)
+      if (wasInstalled) noteVote(status, shell)
       for (const warning of await listRemainingAccess(service)) shell.problem(plain(warning))
       const text = `${service.name} is not installed any more. Its data stays in ${paths.data}.`
       await shell.out(json ? JSON.stringify({ data: paths.data }) : text)
@@ -115,7 +123,8 @@ async function install(
   await checkOwnership(service)
   await checkCluster(service)
   const newAccess = checkAccess(service, allowsRoot)
-  if (readUnit(name)?.['ActiveState'] === 'active') await checkGroup(own, shell)
+  const status = await checkRemainingVoters('install', shell)
+  if (status !== null) checkBuild(own, status, shell)
   await addUser(service)
   if (newAccess !== null) shell.problem(newAccess)
   const generated = formatFiles(service, process.execPath)
@@ -151,8 +160,15 @@ const connectOwnNode = ({ group }: Shell): GroupClient =>
 /** Time in which a node that has just been upgraded reports that it is ready, in milliseconds. */
 const reportMs = 5_000
 
-/** @throws {CliError} the build cannot work in the group, or the group depends on this node */
-async function checkGroup(own: BuildVersions, shell: Shell): Promise<void> {
+type Verb = 'install' | 'uninstall'
+
+/**
+ * Call this before a command stops the node. Returns its status; `null` if it does not run or respond.
+ *
+ * @throws {CliError} the group depends on this node
+ */
+async function checkRemainingVoters(verb: Verb, shell: Shell): Promise<Status | null> {
+  if (readUnit(shell.name)?.['ActiveState'] !== 'active') return null
   await using client = connectOwnNode(shell)
   for (const endMs = performance.now() + reportMs; ; await pause(250, shell.signal)) {
     shell.signal.throwIfAborted()
@@ -161,21 +177,35 @@ async function checkGroup(own: BuildVersions, shell: Shell): Promise<void> {
       if (error instanceof ServiceError && error.code === 'unavailable') return null
       throw error
     })
-    if (status === null) return
-    checkBuild(own, status, shell)
-    const { node: self, nodes, voters, quorum } = status
-    const others = nodes.filter(({ node }) => node !== self && voters.nodeids.includes(node))
-    const away = others.filter(({ state }) => state !== 'ready').map(({ node }) => node)
-    if (!quorum || away.length === 0 || 2 * (others.length - away.length) > voters.nodeids.length) return
-    if (performance.now() > endMs)
-      throw new CliError(
-        1,
-        `A restart would stop the group, because these voters are not ready: ${away.join(', ')}. Bring them back. ${overrule(shell)}`,
-      )
+    if (status === null) return null
+    const dependence = findDependence(status, status.node)
+    if (dependence === null) return status
+    const { away, message } = dependence
+    // A restart may repair a group that is down. A group without a spare voter has no better time for it.
+    if (verb === 'install' && (!status.quorum || away.length === 0)) return status
+    if (performance.now() < endMs) continue
+    const fix = `${away.length > 0 ? 'Bring them back, or' : 'First'} change the voters: see "${shell.name} members --help"`
+    throw new CliError(1, plain(`${message}. ${fix}. ${overrule(verb, shell)}`))
   }
 }
 
-const overrule = ({ name }: Shell): string => `To install anyway, first run "systemctl stop ${name}"`
+const overrule = (verb: Verb, { name }: Shell): string =>
+  `To ${verb} anyway, first run "systemctl stop ${name}"`
+
+/** Says that the group still counts on a node that was uninstalled. @param status its last one */
+function noteVote(status: Status | null, { name, problem }: Shell): void {
+  if (status === null)
+    problem(`The node was not working, and its group may need it. See "${name} status" on another host`)
+  else if (status.voters.nodeids.includes(status.node)) {
+    const step =
+      status.voters.policy === 'majority'
+        ? `run "${name} members remove ${status.node}" on another host`
+        : 'see docs/pacemaker.md'
+    problem(
+      `Node ${status.node} keeps its vote, so the group survives one failure fewer. If it will not return, ${step}`,
+    )
+  }
+}
 
 /** @throws {CliError} the build is too old for the data, or it is new on this host and crashes on another */
 function checkBuild({ machineVersion, version }: BuildVersions, status: Status, shell: Shell): void {
@@ -189,7 +219,7 @@ function checkBuild({ machineVersion, version }: BuildVersions, status: Status, 
   if (crashing !== undefined && !same.some(({ node }) => node === status.node))
     throw new CliError(
       1,
-      `This build keeps crashing on node ${crashing.node}: see "${shell.name} status". ${overrule(shell)}`,
+      `This build keeps crashing on node ${crashing.node}: see "${shell.name} status". ${overrule('install', shell)}`,
     )
 }
 

@@ -88,7 +88,7 @@ export async function checkCluster(service: InstalledService): Promise<void> {
   const hasPolicy = /^\s*QUORATE_POLICY=/m.test(`${readIfExists(settings)}`)
   if ((await readNodeList()).length === 2 && !hasPolicy && !existsSync(`${data}/storage`))
     fail(
-      `This cluster has two hosts, and a group keeps its first policy. So choose one, and write it into ${settings} on both. With QUORATE_POLICY=votequorum, one host continues alone, which needs fencing. With QUORATE_POLICY=majority, the group stops if a host fails, until you add a third`,
+      `This cluster has two hosts, and a group keeps its first policy. So choose one, and write it into ${settings} on both. With QUORATE_POLICY=votequorum, one host continues alone, which needs Pacemaker's fencing. With QUORATE_POLICY=majority, the group stops if a host fails, until you add a third`,
     )
 }
 
