@@ -788,7 +788,7 @@ export interface ForcedGroup {
   readonly primary: boolean
   readonly members: readonly { readonly nodeid: number; readonly pid: number }[]
   readonly voters: { readonly policy: string; readonly nodeids: readonly number[] }
-  /** What asking the other nodes could not rule out. */
+  /** How the missing nodes could still form a second group. */
   readonly warnings: readonly string[]
 }
 

@@ -33,6 +33,7 @@ const byCode = new Map<string, readonly Subject[]>(
     restored: [{ title: 'Jobs', names: ['jobs'] }],
     drained: [allNodes],
     'fixed-voters': [allNodes],
+    'no-fencing': [allNodes],
     'no-tolerance': [allNodes],
     'node-lists': [allNodes],
     'ring-stalled': [allNodes],

@@ -86,6 +86,11 @@ export class Identities {
       .map(([name, record]) => describe(name, record))
   }
 
+  /** Returns whether an identity with exactly this role has a valid credential, as far as this replica knows. */
+  hasRole(role: Permissions['role']): boolean {
+    return [...this.#records()].some(([, each]) => each.role === role && !each.credentials.every(hasExpired))
+  }
+
   /**
    * Adds a credential to an identity, and drops its expired ones. Adding the same credential again has no effect.
    * Returns the identity with only this credential.

@@ -2,7 +2,7 @@
 
 import { mkdirSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
-import { Cmap, CorosyncError } from '@quorate/cmap-config'
+import { Cmap, CorosyncError, liveConfig, quorum } from '@quorate/cmap-config'
 import { type Machine, QuorateError, type Replica } from '@quorate/core'
 import { cpgTransport } from '@quorate/cpg-transport'
 import { openStorage } from '@quorate/storage'
@@ -12,8 +12,10 @@ import { isLoopback } from '../adapters/http/listen.ts'
 import { openOperatorSocket } from '../adapters/http/operator-socket.ts'
 import { Tls } from '../adapters/tls/files.ts'
 import { drainBeforeStop } from '../admin/members/drains.ts'
+import { findDependence } from '../admin/members/remaining-voters.ts'
 import { countCrashes } from '../admin/status/crashes.ts'
 import { watchDisk } from '../admin/status/disk.ts'
+import { watchVotequorum } from '../admin/status/votequorum.ts'
 import { type NodeOptions, openNode } from '../node/node.ts'
 import { limitGarbage } from '../overload/garbage.ts'
 import { cliName, setCliName } from '../service/cli-name.ts'
@@ -296,6 +298,7 @@ async function runOne<M extends Machine>(
   const interrupted = interruption()
   await using map = await Cmap.open().catch(suggestDev)
   await using stats = await Cmap.open({ map: 'stats' })
+  await using quorumSettings = await liveConfig({ map, ...quorum })
   const operator = givenSocket ?? (access.insecure ? undefined : prepareSocket(access.group))
   const options: NodeOptions = {
     ...access,
@@ -319,6 +322,7 @@ async function runOne<M extends Machine>(
   })
   if (node === null) return
   watchDisk(node.service, path && resolve(path))
+  watchVotequorum(node.service, quorumSettings)
   try {
     const url = await node.listen(port, host)
     await using _ = operator === undefined ? null : await openOperatorSocket(node.app, operator)
@@ -329,6 +333,8 @@ async function runOne<M extends Machine>(
     const systemd = notifySystemd(node.replica)
     await untilEnd(node.replica, interrupted)
     crashes.reset()
+    const dependence = findDependence(node.service.status, node.service.nodeid)
+    if (dependence?.away.length) log.warn(`This node stops. ${dependence.message}`)
     await drainBeforeStop(node.replica, { timeoutMs: drainTimeout, hurry: interruption(sameSignalMs) }, log)
     systemd.stopping()
   } finally {

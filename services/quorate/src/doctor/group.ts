@@ -64,17 +64,19 @@ function judgeSilence({ urls }: ClientOptions): Verdict | null {
   return problem && failed(problem.message, problem.hint)
 }
 
+const quorumRisks = ['fixed-voters', 'no-tolerance', 'no-wait-for-all', 'qdevice-disabled']
+
 function judgeQuorum({ node, quorum, voters, problems }: Status): Verdict {
   const outage = problems.find((each) => each.node === node && each.isCritical)
   if (!quorum)
     return failed(outage?.message ?? `Node ${node} has no majority`, outage?.hint ?? 'See "quorate status"')
-  const risk = problems.find(({ code }) => code === 'no-tolerance' || code === 'fixed-voters')
+  const risk = problems.find(({ code }) => quorumRisks.includes(code))
   if (risk !== undefined) return warning(risk.message, risk.hint)
   return ok(`The group has a quorum. Voters: ${voters.nodeids.join(', ')}; policy: ${voters.policy}`)
 }
 
 /** Problems that other checks report. */
-const checkedElsewhere = ['clocks-disagree', 'direct-blocked', 'fixed-voters', 'no-tolerance', 'wrong-clock']
+const checkedElsewhere = ['clocks-disagree', 'direct-blocked', 'no-fencing', 'wrong-clock', ...quorumRisks]
 
 /** Reports the worst problem of `quorate status`. That of another node is only a warning on this host. */
 function judgeProblems({ node, quorum, problems }: Status): Verdict {

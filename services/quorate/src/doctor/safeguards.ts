@@ -60,7 +60,7 @@ export async function checkFencing(
   if (cib.end !== 'succeeded')
     return warning(
       `Pacemaker cannot be asked for its alerts: ${readReason(cib)}`,
-      'Without the alert agent, run "quorate fenced --all NODE" after each failure of a host',
+      'Without Pacemaker, each failure of a host stops the services until you run "quorate fenced --all NODE". Three voters with the policy majority need no fencing: see docs/pacemaker.md',
     )
   if (!/<alert [^>]*alert_fenced"/.test(cib.output))
     return warning(

@@ -41,15 +41,23 @@ export const forceCommand = define.command({
       primary: z.boolean().describe('False if the order has taken effect, but the group has no majority yet'),
       members: z.array(z.object({ nodeid: z.int(), pid: z.int() })),
       voters: z.object({ policy: z.string(), nodeids }),
-      warnings: z.array(z.string()).describe('What asking the other nodes could not rule out'),
+      warnings: z.array(z.string()).describe('How the missing nodes could still form a second group'),
     })
     .meta({ title: 'ForcedGroup', description: 'A group after it was forced' }),
   async run({ split, ...order }, { address, node, context }) {
     if (address !== 'socket') throw new RequestError(403, 'forbidden', onlySocket())
     const warnings = split || node.replica.status.primary ? [] : await checkOtherNodes(node, context.endpoint)
-    return { ...(await force(node.replica, order, deadlineMs)), warnings }
+    const forced = await force(node.replica, order, deadlineMs)
+    const absent = forced.voters.policy === 'votequorum' ? (order.missing ?? []) : []
+    return { ...forced, warnings: [...warnings, ...absent.map(describeReturn)] }
   },
 })
+
+/** With `votequorum`, one node may suffice for the old group (2b of R5.21). This node cannot see its corosync.conf. */
+const describeReturn = (nodeid: number): string =>
+  `keep the host of node ${nodeid} off until this node runs and the network between them works. If it gets a quorum ` +
+  'without this node, it may continue with its old data, and grant the same locks. Never help it to a quorum, even if ' +
+  'it says that it has all data. To start it earlier, see "After force" in docs/pacemaker.md'
 
 const onlySocket = (): string =>
   `Only the operator's socket can force a group. Run \`${cliName()} force\` on the host of this node`

@@ -5,6 +5,7 @@ import type { Problem } from '@quorate/client'
 import { formatBytes } from '@quorate/client/base'
 import { describeObstacle as describe, type Obstacle, type Replica, type ReplicaStatus } from '@quorate/core'
 import { cliName } from '../../service/cli-name.ts'
+import { describeWithQdevice } from './qdevice.ts'
 
 /** A problem, without the fields that say where it is and how bad. */
 export type Finding = Pick<Problem, 'code' | 'message' | 'hint'>
@@ -77,7 +78,8 @@ export const nameNodes = (nodeids: readonly number[]): string =>
   `${nodeids.length === 1 ? 'node' : 'nodes'} ${nodeids.join(', ')}`
 
 /** Describes an obstacle, and what to do. The text may name `force` and `fenced`, which every service supports. */
-export const describeObstacle = (obstacle: Obstacle): string => describe(obstacle, cliName())
+export const describeObstacle = (obstacle: Obstacle): string =>
+  describeWithQdevice(obstacle) ?? describe(obstacle, cliName())
 
 /** Says how a group with the policy `votequorum` gets these voters. */
 export const forceVotersHint = (nodeids: readonly number[]): string =>

@@ -31,7 +31,7 @@ export function* findToleranceProblems(
       hint:
         listed.length > 2
           ? `Let three nodes vote: see "${cliName()} members"`
-          : `Add a third host. Or, if the hosts have fencing, ${restoreWith('votequorum')}`,
+          : `Add a third host. Or, if Pacemaker fences the hosts, ${restoreWith('votequorum')}`,
     }
   else if (listed.length === 2 && !hasTieBreaker)
     yield {
