@@ -18,7 +18,7 @@ import { forcedBase } from './force.ts'
 import { areSiblings, firstGeneration, forcedGeneration } from './generations.ts'
 import { type Attendance, attendanceOf, judgeView, roleIn, votersOf, votingIn } from './primary.ts'
 import { learnUncounted } from './refuse.ts'
-import { awaitsSiblings, explainSplit, isChoice, mayInstallIfSplit } from './siblings.ts'
+import { awaitsSiblings, explainSplit, isChoice, isSplit, mayInstallIfSplit } from './siblings.ts'
 import { chargeWait, mayWaitFor } from './slow-members.ts'
 import {
   claimantsOf,
@@ -47,6 +47,7 @@ export function startRound(state: State): void {
   state.highestBallotNumber = Math.max(state.highestBallotNumber, state.promised.number) + 1
   const { nodeid, incarnation } = state.self
   const ballot = { number: state.highestBallotNumber, nodeid, incarnation }
+  if (isChoice(state) && isSplit(state)) raiseCollectionTimeout(state, state.timeouts.collectionMsMax) // R5.53
   state.round = {
     ballot,
     beganMs: state.nowMs,

@@ -208,11 +208,20 @@ test('a choice waits for a sibling with a slow disk', () => {
   merge(ensemble, [1, 2])
   ensemble.actor(2).slow = true
   ensemble.force(1, { logOf: 1 })
-  ensemble.pass(3 * ensemble.actor(1).state.collectionMs)
+  ensemble.pass(3 * ensemble.actor(1).state.timeouts.collectionMs)
   ensemble.actor(2).slow = false
   ensemble.sync(2)
   ensemble.pass(30_000)
   expectUnited(ensemble, [1, 2], 'all 1')
+})
+
+test('no takeover interrupts a choice that waits for a member that hangs', () => {
+  const ensemble = forcedApart([1, 2])
+  ensemble.actor(3).hung = true
+  meet(ensemble, [1, 2, 3])
+  ensemble.force(2, { logOf: 2 })
+  ensemble.pass(1000)
+  expectUnited(ensemble, [1, 2], 'all 2')
 })
 
 test('a choice survives a power failure before the other side has fetched anything', () => {

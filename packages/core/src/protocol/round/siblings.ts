@@ -31,7 +31,7 @@ function findSides(state: State): GroupId[] {
   return latest.filter((group) => latest.some((each) => areSiblings(each, group)))
 }
 
-const isSplit = (state: State): boolean => findSides(state).length > 0
+export const isSplit = (state: State): boolean => findSides(state).length > 0
 
 /** Returns the nodes of each side, or `null` if the view is not split. */
 export function explainSplit(state: State): Conflict | null {
@@ -49,7 +49,8 @@ export function isApart(state: State, group: GroupId | null): boolean {
 }
 
 /** Whether an operator has named the log that a round takes (R5.53). */
-export const isChoice = ({ force }: RoundState): boolean => force !== null && force.logOf !== null
+export const isChoice = ({ force }: Pick<RoundState, 'force'>): boolean =>
+  force !== null && force.logOf !== null
 
 /** Whether a member holds a vote, and has kept running since it adopted its epoch. */
 const hasKeptRunning = ({ promise }: PrepareResponse): boolean =>
@@ -68,13 +69,11 @@ export function mayInstallIfSplit(
 }
 
 /**
- * Whether a round waits beyond its collection timeout, because a late member may be a sibling that matters. This holds
- * for a round that resumes a forced generation (R5.52), and for the choice (R5.53). Each takeover doubles the timeout,
- * so a member that hangs delays such a round only for some seconds.
+ * Whether a round waits beyond its collection timeout, because it would resume a forced generation, and a late member
+ * may be a sibling (R5.52). Each takeover doubles the timeout, so a member that hangs costs only some seconds.
  */
 export function awaitsSiblings(state: State, round: RoundState): boolean {
-  if (state.collectionMs >= state.timeouts.collectionMsMax) return false
-  if (round.force !== null) return isChoice(round) && isSplit(state)
+  if (round.force !== null || state.collectionMs >= state.timeouts.collectionMsMax) return false
   const forced = [...round.promises.values()].filter(
     ({ promise: { group } }) => group !== null && isForced(group),
   )
