@@ -1,4 +1,7 @@
 // Lets servers listen at ports and at private socket files.
+//
+// Each listener is `exclusive`. Otherwise, the primary process of node:cluster, as under pm2, would listen for its workers.
+// It would create a socket file with its own umask, and pass the connections to one port on to different nodes.
 
 import { once } from 'node:events'
 import { rmSync, statSync } from 'node:fs'
@@ -15,9 +18,11 @@ export async function listen(
   port: number,
   host: string | null = '127.0.0.1',
 ): Promise<number> {
-  await once(server.listen(port, host ?? undefined), 'listening').catch((error) => {
-    throw explain(error, port)
-  })
+  await once(server.listen({ port, host: host ?? undefined, exclusive: true }), 'listening').catch(
+    (error) => {
+      throw explain(error, port)
+    },
+  )
   return (server.address() as AddressInfo).port
 }
 
@@ -50,7 +55,7 @@ export async function listenPrivately(server: Server, path: string): Promise<voi
     // `listen` creates the file immediately. A later chmod(2) would be too late, because other users could connect
     // before.
     const mask = process.umask(0o177)
-    server.listen(path, resolve)
+    server.listen({ path, exclusive: true }, resolve)
     process.umask(mask)
   })
 }

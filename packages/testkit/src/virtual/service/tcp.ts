@@ -154,7 +154,8 @@ class VirtualServer extends EventEmitter {
     return this.#servers.get(this.#port) === this
   }
 
-  listen(port: number): this {
+  listen(given: number | { readonly port: number }): this {
+    const port = typeof given === 'number' ? given : given.port
     if (this.#servers.has(port)) throw failure('listen', 'EADDRINUSE')
     this.#port = port
     this.#servers.set(port, this)

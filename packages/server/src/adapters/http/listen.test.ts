@@ -1,0 +1,52 @@
+// In a worker of node:cluster, as under pm2, the primary process listens instead, unless a listener is `exclusive`.
+
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'uvu'
+import { equal, ok } from 'uvu/assert'
+import { pathsBelow } from '../../../../../scripts/docs/markdown.ts'
+import { packageFolders, root } from '../../../../../scripts/root.ts'
+import { temporaryFolder } from '../../../../../scripts/temporary-folder.ts'
+import { run } from '../../../../../scripts/tools.ts'
+
+test('each worker of node:cluster has its own port, and a private socket file', async () => {
+  const main = join(temporaryFolder('workers'), 'main.mjs')
+  writeFileSync(
+    main,
+    `import cluster from 'node:cluster'
+    import { once } from 'node:events'
+    import { statSync } from 'node:fs'
+    import { createServer } from 'node:net'
+    import { listen, listenPrivately } from '${new URL('listen.ts', import.meta.url)}'
+    if (cluster.isPrimary) {
+      process.umask(0)
+      const workers = [cluster.fork(), cluster.fork()]
+      console.log(JSON.stringify(await Promise.all(workers.map(async (each) => (await once(each, 'message'))[0]))))
+      for (const each of workers) each.process.kill()
+    } else {
+      const path = process.argv[1] + cluster.worker.id
+      await listenPrivately(createServer(), path)
+      process.send({ port: await listen(createServer(), 0), mode: statSync(path).mode & 0o777 })
+    }`,
+  )
+  const [first, second] = JSON.parse(await run(process.execPath, [...process.execArgv, main]))
+  equal([first.mode, second.mode, first.port === second.port], [0o600, 0o600, false])
+})
+
+test('every server of the packages listens exclusively', () => {
+  const calls = packageFolders
+    .flatMap((folder) => pathsBelow(`${folder}/src`, '.ts'))
+    .filter((path) => !path.includes('.test'))
+    .flatMap((path) =>
+      [...readFileSync(join(root, path), 'utf8').matchAll(/(server|socket)(\(\))?\.listen\(\s*.*/gi)].map(
+        ([call]) => `${path}: ${call}`,
+      ),
+    )
+  ok(calls.length >= 4)
+  equal(
+    calls.filter((call) => !call.includes('exclusive: true')),
+    [],
+  )
+})
+
+test.run()
