@@ -99,7 +99,7 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   'quorate kv history': ['quorate kv history app/size'],
   'quorate kv rollback': ['quorate kv rollback app/size', 'quorate kv rollback app/size --to 7'],
   'quorate kv compact': ['quorate kv compact'],
-  'quorate kv export': ['quorate kv export app/ > app.jsonl'],
+  'quorate kv export': ['(umask 077; quorate kv export app/ >app.jsonl)'],
   'quorate kv import': [
     'quorate kv import app.jsonl',
     'quorate kv import --from-etcd http://10.0.0.9:2379 --lease-owner patroni',

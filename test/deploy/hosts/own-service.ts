@@ -22,6 +22,21 @@ test('a build takes its variables from /etc/default, and says so if it lacks one
   await checkFails(1, 'notes rollback', /no previous build/)
 })
 
+test('no other user can read the settings, and `doctor` finds each secret that is opened later', async () => {
+  const settings = ['/etc/default/notes', '/etc/default/quorate']
+  for (const path of settings) await checkFails(1, `runuser -u quorate-job cat ${path}`, /Permission denied/)
+  await checkFails(1, 'runuser -u quorate-job /usr/local/bin/notes status', /as root/)
+  await host(1).run(`umask 077; touch /etc/quorate/api.key /etc/default/notes.bak
+    echo API_KEY_FILE=/etc/quorate/api.key >>/etc/default/notes; chmod o+x /var/lib/notes`)
+  await untilOutput(1, 'quorate doctor', /^ok +secrets /m)
+  const added = ['/etc/quorate/api.key', '/etc/default/notes.bak']
+  const paths = [...settings, ...added, '/etc/corosync/authkey', '/var/lib/notes/storage']
+  await host(1).run(`chmod o+r ${paths.join(' ')}`)
+  const report = await untilOutput(1, 'quorate doctor', /^warning +secrets /m)
+  await host(1).run(`${/"(chmod .*?)"/.exec(report)?.[1]}`)
+  is(await host(1).run(`find ${paths.join(' ')} -maxdepth 0 -perm /o=r; rm ${added.join(' ')}`), '')
+})
+
 test('an open handle delays neither a command nor a stop', async () => {
   match(await host(1).run('notes --help'), 'rollback')
   is(await host(1).run('systemctl stop notes; systemctl show -p Result notes'), 'Result=success\n')

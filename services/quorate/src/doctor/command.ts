@@ -12,6 +12,7 @@ import { checkCorosync } from './corosync.ts'
 import { checkDisk, checkSharedMemory } from './file-systems.ts'
 import type { Result, Verdict, Verdicts } from './findings.ts'
 import { checkGroup } from './group.ts'
+import { checkSecrets } from './secrets.ts'
 
 /** The output of `--json`. */
 interface Diagnosis {
@@ -28,7 +29,7 @@ export function doctorCommand(cli: Command, io: Io): void {
   const storageOption = new Option('--storage <dir>', 'folder in which the storage is, or will be')
   const command = cli
     .command('doctor')
-    .description('check Corosync, the services, the clock, /dev/shm and the disk of this host')
+    .description('check Corosync, the services, their secrets, the clock, /dev/shm and the disk of this host')
     .addOption(readEnvironment(storageOption.default(hostPaths.storage)))
     .option('--json', 'print the findings as JSON')
     .addHelpText('after', notes)
@@ -43,7 +44,7 @@ export function doctorCommand(cli: Command, io: Io): void {
           checkSharedMemory(),
           checkDisk(resolve(storage)),
         ])
-        return { ...corosync, clock, ...group, shm, disk }
+        return { ...corosync, clock, ...group, secrets: checkSecrets(resolve(storage)), shm, disk }
       })
       const findings = Object.entries(verdicts).map(([check, verdict]) => ({ check, ...verdict }))
       const diagnosis: Diagnosis = { ok: findings.every(({ result }) => result !== 'failed'), findings }

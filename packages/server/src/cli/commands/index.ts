@@ -30,6 +30,7 @@ export {
 } from '../host/corosync-conf.ts'
 export { execute } from '../host/execute.ts'
 export { readIfExists, replaceFile } from '../host/files.ts'
+export { isExposed, listSecretFiles } from '../host/secrets.ts'
 export { listServices } from '../host/services.ts'
 export { findServiceProblem, hasServiceUnit, unresponsive } from '../host/unit-state.ts'
 export { listSettings } from './config.ts'

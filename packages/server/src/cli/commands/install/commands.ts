@@ -8,6 +8,7 @@ import { ownBuild } from '../../build/own-build.ts'
 import { CliError, type Command, plain } from '../../command-line/index.ts'
 import { defaultSocket } from '../../command-line/nodes.ts'
 import { readIfExists, replaceFile } from '../../host/files.ts'
+import { protectSettings } from '../../host/secrets.ts'
 import { readUnit } from '../../host/unit-state.ts'
 import { GroupClient } from '../group-client.ts'
 import { noteInterruption, type Shell } from '../shell.ts'
@@ -38,6 +39,7 @@ export function installCommands(cli: Command, shell: Shell, directPort: number, 
 Run it as root on one host after the other. It creates the user ${service.name}, its access to Corosync, the command
 ${paths.cli}, and a sandboxed unit that keeps its data in ${paths.data}. The hosts connect to each
 other on TCP port ${directPort}. Put settings such as QUORATE_PORT and QUORATE_DIRECT_PORT into ${paths.settings}.
+The command closes this file to other users, so it may hold secrets.
 
 With its access to Corosync, the user can read and change all groups, and admit other users. Unless Corosync
 runs in a sandbox, it can also become root. The first installation then needs --allow-root-access.
@@ -125,6 +127,8 @@ async function install(
   const newAccess = checkAccess(service, allowsRoot)
   const status = await checkRemainingVoters('install', shell)
   if (status !== null) checkBuild(own, status, shell)
+  for (const path of protectSettings(paths.settings))
+    shell.problem(plain(`Other users had access to ${path}. Now only root has. Replace any secret in it`))
   await addUser(service)
   if (newAccess !== null) shell.problem(newAccess)
   const generated = formatFiles(service, process.execPath)

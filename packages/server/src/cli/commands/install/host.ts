@@ -151,7 +151,7 @@ export async function writeFiles(service: InstalledService, files: Files): Promi
 /** Stops the service, and removes all but its data, its settings and its user, who owns the data. */
 export async function removeService(service: InstalledService): Promise<void> {
   const { name } = service
-  const { home, unit } = locateFiles(service)
+  const { home, unit, settings } = locateFiles(service)
   for (const each of [name, `${name}-stop`].filter(hasServiceUnit)) {
     await execute('systemctl', 'stop', `${each}.service`)
     if (readUnit(each)?.['ActiveState'] === 'failed') await execute('systemctl', 'reset-failed', each)
@@ -160,5 +160,6 @@ export async function removeService(service: InstalledService): Promise<void> {
   const user = await findUser(name)
   if (user !== null && runsCorosync()) await setAccess(user.uid, false)
   for (const path of [...listGenerated(service), home]) rmSync(path, { recursive: true, force: true })
+  if (readIfExists(settings)?.length === 0) rmSync(settings)
   await execute('systemctl', 'daemon-reload')
 }
