@@ -1,21 +1,35 @@
 // test/deploy/one-file.long.test.ts tries a whole service, and older versions of Node.js.
 
+import { rejects } from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
-import { mkdirSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { mkdirSync, realpathSync, writeFileSync } from 'node:fs'
+import { dirname, join, relative } from 'node:path'
 import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { temporaryFolder } from '../../../../../scripts/temporary-folder.ts'
 import { buildService } from './build.ts'
 
+const project = realpathSync(temporaryFolder('project'))
+const entry = join(project, 'main.ts')
+/** The name of `entry` in messages and in `withoutFiles`. */
+const own = relative('.', entry)
+
+function write(path: string, text: string): void {
+  mkdirSync(dirname(path), { recursive: true })
+  writeFileSync(path, text)
+}
+
 /** Builds a module, and runs it in a folder where somebody has planted the package `planted`. */
-async function buildAndRun(code: string) {
-  const [entry, host] = [join(temporaryFolder('project'), 'main.ts'), temporaryFolder('host')]
-  writeFileSync(entry, code)
-  writeFileSync(join(entry, '../package.json'), '{ "sideEffects": false }')
-  mkdirSync(join(host, 'node_modules/planted'), { recursive: true })
-  writeFileSync(join(host, 'node_modules/planted/index.js'), "console.log('planted code runs')")
-  await buildService(entry, join(host, 'votes.mjs'), { conditions: ['@quorate/source'], nodePaths: [] })
+async function buildAndRun(code: string, withoutFiles: readonly string[] = [own]) {
+  const host = temporaryFolder('host')
+  write(entry, code)
+  write(join(project, 'package.json'), '{ "sideEffects": false }')
+  write(join(host, 'node_modules/planted/index.js'), "console.log('planted code runs')")
+  await buildService(entry, join(host, 'votes.mjs'), {
+    conditions: ['@quorate/source'],
+    nodePaths: [],
+    withoutFiles,
+  })
   return spawnSync(process.execPath, ['votes.mjs'], { cwd: host, env: {}, encoding: 'utf8' })
 }
 
@@ -52,6 +66,59 @@ test('a bundle fails if its module throws, or waits for nothing', async () => {
   match(stderr, 'No JWT_SECRET')
   match(stderr, '/etc/default/votes')
   is((await buildAndRun('await new Promise(() => {})')).status, 13)
+})
+
+test('the build fails for each way to find a file, and names the package that the application imports', async () => {
+  const ways = [
+    'module.exports = () => __dirname',
+    'module.exports = () => __filename',
+    "module.exports = () => require.resolve('./index.js')",
+    "module.exports = () => require('./addon.node')",
+    "module.exports = (cpu) => require('addon-' + cpu + '/addon.node')",
+    ...['url', 'dirname', 'filename', "resolve('./a')"].map(
+      (name) => `export default () => import.meta.${name}`,
+    ),
+    'export default ({ url } = import.meta) => url',
+    "import { createRequire } from 'module'; const require = createRequire(import.meta.url); export default () => require.resolve('./a')",
+    "module.exports = require('@ways/0')",
+  ]
+  const names = ways.map((way, place) => {
+    write(join(project, `node_modules/@ways/${place}/index.js`), way)
+    write(join(project, `node_modules/@ways/${place}/addon.node`), '')
+    return `@ways/${place}`
+  })
+  const code = `console.log([import.meta.url, ${names.map((name) => `await import('${name}')`)}].length)`
+  const advises = (expected: readonly string[]) => ({
+    message: new RegExp(`--without-files ${expected.join(' ')}\n`),
+  })
+  await rejects(buildAndRun(code, []), advises([own, ...names]))
+  await rejects(buildAndRun(code, [own, '@ways/0']), advises(names.slice(1)))
+  is((await buildAndRun(code, [own, ...names])).stdout, `${ways.length + 1}\n`)
+})
+
+test('unused code, strings and local names do not fail the build', async () => {
+  write(
+    join(project, 'node_modules/harmless/index.js'),
+    `import { createRequire } from 'node:module'
+    export const unused = () => import.meta.url
+    export const used = (__dirname) => createRequire(import.meta.url)('path').join(__dirname, '__filename')`,
+  )
+  is(
+    (await buildAndRun("import { used } from 'harmless'; console.log(used('a'))", [])).stdout,
+    'a/__filename\n',
+  )
+})
+
+test('without its files, a package uses its fallback, and finds nothing beside the build', async () => {
+  write(join(project, 'node_modules/optional/addon.node'), '')
+  write(
+    join(project, 'node_modules/optional/index.js'),
+    `try { require('./addon.node') } catch { console.log('fallback') }
+    require('fs').readFileSync(require('path').join(__dirname, '../node_modules/planted/index.js'))`,
+  )
+  const { stdout, stderr } = await buildAndRun("await import('optional')", ['optional'])
+  is(stdout, 'fallback\n')
+  match(stderr, /ENOTDIR.*--without-files/)
 })
 
 test.run()

@@ -1,29 +1,37 @@
 // Bundles a service into one file for Linux hosts, on whichever system it is developed.
 
+import assert from 'node:assert'
 import { execFile } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { chmodSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { createRequire, isBuiltin } from 'node:module'
-import { dirname, extname, join, parse, resolve } from 'node:path'
+import { basename, dirname, extname, join, parse, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { type BuildOptions, build, type Plugin } from 'esbuild'
+import { checkFileNeeds, renamedGlobals } from './file-needs.ts'
 import { ownBuildGlobal } from './own-build.ts'
 
 /** Prefers the Node.js of Quorate's Debian package, because Debian 12's own is too old. `env` expands the variable. */
 const defaultShebang = `#!/usr/bin/env -S PATH=/usr/lib/quorate/node/bin:\${PATH} node`
 
+interface Options extends Pick<BuildOptions, 'conditions'> {
+  /** Replaces the download of the native code. */
+  readonly nodePaths?: string[]
+  /** Packages, and modules of the application, that look for files but work without them. */
+  readonly withoutFiles?: readonly string[]
+}
+
 /**
  * Writes a service with its dependencies, the web page and the native code for x64 and arm64 into one ES module. The
  * module loads no other code, except the built-in modules of Node.js.
  *
- * @param options `nodePaths` replaces the download of the native code
- * @throws {Error} the code does not compile, or npm cannot download the native code
+ * @throws {Error} the code does not compile, it needs other files, or npm cannot download the native code
  */
 export async function buildService(
   entry: string,
   outfile: string,
-  options: Pick<BuildOptions, 'conditions' | 'nodePaths'> = {},
+  { withoutFiles = [], ...options }: Options = {},
 ): Promise<void> {
   const shebang = /^#!.*/.exec(readFileSync(entry, 'utf8'))?.[0] ?? defaultShebang
   const prologue = fileURLToPath(new URL(`prologue${extname(import.meta.url)}`, import.meta.url))
@@ -31,24 +39,29 @@ export async function buildService(
   const imports = [prologue, loader, resolve(entry)].map(
     (path, place) => `import * as m${place} from ${JSON.stringify(path)}`,
   )
-  const { outputFiles } = await build({
+  const { outputFiles, metafile } = await build({
     ...options,
     // esbuild drops an unused module if its package.json has `sideEffects: false`.
     stdin: { contents: `${imports.join('\n')}\nObject.freeze([m0, m1, m2])`, resolveDir: '.' },
     write: false,
+    metafile: true,
     bundle: true,
     platform: 'node',
     target: 'node20',
     // Only this format has a top-level `await`. The next three options remove all other syntax of modules.
     format: 'esm',
-    plugins: [requireBuiltins],
-    define: { 'import.meta': '__importMeta' },
+    plugins: [requireBuiltins, omitAddons],
+    define: renamedGlobals,
     supported: { 'dynamic-import': false },
     loader: { '.node': 'binary' },
     nodePaths: options.nodePaths ?? (await downloadAddons(join(loader, '../../package.json'))),
   })
+  const code = `${outputFiles[0]?.text}`
+  const application = metafile.inputs['<stdin>']?.imports[2]
+  assert(application)
+  checkFileNeeds(code, metafile, application.path, withoutFiles)
   mkdirSync(dirname(outfile), { recursive: true })
-  writeFileSync(outfile, formatFile(shebang, parse(outfile).name, `${outputFiles[0]?.text}`))
+  writeFileSync(outfile, formatFile(shebang, parse(outfile).name, code))
   chmodSync(outfile, 0o755)
 }
 
@@ -60,6 +73,20 @@ const requireBuiltins: Plugin = {
       kind === 'import-statement' && isBuiltin(path) ? { path, namespace } : undefined,
     )
     onLoad({ filter: /./, namespace }, ({ path }) => ({ contents: `module.exports = require('${path}')` }))
+  },
+}
+
+/** Only our loader of koffi expects an addon as bytes. Other packages get an error, so that they can use their fallback. */
+const omitAddons: Plugin = {
+  name: 'omit native addons',
+  setup({ onLoad }) {
+    onLoad({ filter: /\.node$/ }, ({ path }) => {
+      if (basename(path) === 'koffi.node') return undefined
+      const message = JSON.stringify(`A build does not contain the native addon ./${basename(path)}`)
+      return {
+        contents: `module.exports = {}; throw Object.assign(new Error(${message}), { code: 'MODULE_NOT_FOUND' })`,
+      }
+    })
   },
 }
 

@@ -11,8 +11,12 @@ const cli = createCli(
 )
   .argument('<entry>', 'the module that calls serve, such as src/main.ts')
   .argument('<file>', 'the file to write, such as dist/service.mjs')
-  .action(async (entry, file) => {
-    await buildService(entry, file)
+  .option(
+    '--without-files <names...>',
+    'packages or modules that look for files beside them, but work without',
+  )
+  .action(async (entry, file, options) => {
+    await buildService(entry, file, options)
     console.log(`Wrote ${file} (${(statSync(file).size / 1e6).toFixed(1)} MB)`)
   })
 

@@ -26,6 +26,11 @@ Object.assign(Module, { _resolveFilename: resolveBuiltin })
 const { resolve } = import.meta
 import.meta.resolve = (id) => resolve(resolveBuiltin(id))
 
+// Code that was built with --without-files may still compute paths. Nobody can plant a file below the build, even if a
+// path goes up some levels. If the code does open such a path, the error explains itself.
+const nowhere = `${build.path}/was/built/--without-files/but/needs`
+Object.assign(import.meta, { __dirname: nowhere, __filename: `${nowhere}/index.js` })
+
 // The commands get the application's variables as the unit does. Those of Quorate would configure a node, so they are
 // left out. The name of an installed file starts with that of its service. A copy may have any name.
 const names = [basename(build.path).replace(/\..*/, ''), build.name]
@@ -37,6 +42,6 @@ process.on('uncaughtExceptionMonitor', (error) => {
   if (isJournal()) console.error(`<3>${plain(`${error}`)}`)
   else if (build.isLoading)
     console.error(
-      `This build has failed to load. If it lacks a variable, set that in ${locateSettings(build.name)}`,
+      `This build has failed to load. If it lacks a variable, set that in ${locateSettings(build.name)} with the mode 600, and run this as root`,
     )
 })
