@@ -26,7 +26,8 @@ export async function* downloadBackup({
     const response = await nodes.ask(() => ({ method: 'GET', path: '/backup' }), { signal })
     if (response.stream === undefined) throw errorOf(response)
     try {
-      yield* response.stream
+      // A backup always uses HTTP.
+      yield* response.stream as AsyncIterable<Uint8Array>
     } catch (cause) {
       signal?.throwIfAborted()
       const message = `The backup from ${response.url} was interrupted before its end. Try again. If it fails again, see the log of that node`

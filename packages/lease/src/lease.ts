@@ -112,13 +112,17 @@ export class Lease implements HeldLease, Disposable {
   /** Fires the signal, unless it has fired or the lease was disposed of. */
   end(reason?: Error): void {
     if (!this.#isFollowed) return
-    this[Symbol.dispose]()
+    this.dispose()
     this.#stopByMs = this.#clock.monotonicMs() + (this.#options.stopMsMax ?? Number.POSITIVE_INFINITY)
     this.#controller.abort(reason)
   }
 
-  /** Frees the timer and the listeners. The signal does not fire any more. */
   [Symbol.dispose](): void {
+    this.dispose()
+  }
+
+  /** Frees the timer and the listeners. The signal does not fire any more. Unlike `using`, this also works in jsdom. */
+  dispose(): void {
     this.#isFollowed = false
     this.#cancelTimer()
     for (const signal of this.#outer) signal.removeEventListener('abort', this.#check)

@@ -3,5 +3,10 @@ const events = globalThis.process?.getBuiltinModule?.('node:events')
 
 /** Stops Node.js from warning about a signal that many requests or child processes share. */
 export function allowManyListeners(signal: AbortSignal): void {
-  events?.setMaxListeners(0, signal)
+  try {
+    events?.setMaxListeners(0, signal)
+  } catch (error) {
+    // Node.js rejects the signals of jsdom, which have no limit.
+    if ((error as { code?: string }).code !== 'ERR_INVALID_ARG_TYPE') throw error
+  }
 }

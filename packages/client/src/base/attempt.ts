@@ -96,7 +96,7 @@ export class Attempt {
   }
 
   /** Resolves the outcome. The attempt lasts until the stream ends. */
-  startStream(url: string, parts: AsyncIterable<Uint8Array>): void {
+  startStream(url: string, parts: AsyncIterable<Uint8Array | string>): void {
     this.#abortAfter(this.timeouts.silenceMs)
     this.#resolve({ url, status: 200, body: null, isOwn: true, stream: this.#read(parts) })
   }
@@ -168,7 +168,7 @@ export class Attempt {
     if (this.#all.get(this)) this.#timer = setTimeout(() => this.#giveUp(ms), ms)
   }
 
-  async *#read(parts: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  async *#read(parts: AsyncIterable<Uint8Array | string>): AsyncGenerator<Uint8Array | string> {
     try {
       for await (const part of parts) {
         // The time that the caller takes does not count as silence of the node.

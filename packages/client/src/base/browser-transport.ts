@@ -55,6 +55,13 @@ function send(
   { path, body, ...message }: Message,
   signal: AbortSignal,
 ): Promise<Reply | NoResponse> {
+  if (typeof fetch === 'undefined') {
+    // The client probes this path after a WebSocket has failed. It can still use another node.
+    if (path === webSocketPath) return Promise.resolve(new NoResponse('no WebSocket has opened', false))
+    throw new TypeError(
+      `${path} needs fetch, which is missing here. Under jest, use the environment jest-fixed-jsdom`,
+    )
+  }
   // A redirect would turn a command into a GET, whose success would count as that of the command.
   const options = {
     ...message,

@@ -36,7 +36,7 @@ export class ServiceError extends Error {
   }
 }
 
-interface Failure {
+export interface Failure {
   readonly code: string
   readonly message: string
   readonly [detail: string]: unknown

@@ -86,14 +86,19 @@ function failedStream(data: unknown): ServiceError {
 }
 
 /** Yields the events of one stream, until its connection closes for any reason. */
-async function* parseEvents(stream: AsyncIterable<Uint8Array>): AsyncGenerator<EventSourceMessage> {
-  const decoder = new TextDecoder()
+async function* parseEvents(stream: AsyncIterable<Uint8Array | string>): AsyncGenerator<EventSourceMessage> {
+  // Jest's jsdom has no decoder, and only HTTP needs one.
+  let decoder: InstanceType<typeof TextDecoder> | undefined
   // A node sends something immediately. A caller that stops at `open` is thus within the loop, which closes the stream.
   const events: EventSourceMessage[] = [{ event: 'open', data: '{}' }]
   const parser = createParser({ onEvent: (event) => events.push(event) })
   try {
     for await (const part of stream) {
-      parser.feed(decoder.decode(part, { stream: true }))
+      if (typeof part === 'string') parser.feed(part)
+      else {
+        decoder ??= new TextDecoder()
+        parser.feed(decoder.decode(part, { stream: true }))
+      }
       yield* events.splice(0)
     }
   } catch {

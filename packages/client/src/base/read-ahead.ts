@@ -1,3 +1,5 @@
+import { Lease } from '@quorate/lease'
+
 /** Maximum number of unread items. An item that would exceed it waits until the caller takes another one. */
 const unreadMax = 10_000
 
@@ -12,15 +14,15 @@ export async function* readAhead(
   open: (signal: AbortSignal) => AsyncIterable<string | null>,
   signal: AbortSignal,
 ): AsyncGenerator<string | null, void> {
-  const stop = new AbortController()
+  const reading = new Lease({ signal })
   const unread = new Set<string | null>()
   let hasEnded = false
   let wake = (): void => {}
   let makeRoom = (): void => {}
   const read = async (): Promise<void> => {
-    for await (const item of open(AbortSignal.any([signal, stop.signal]))) {
+    for await (const item of open(reading.signal)) {
       if (item === null) unread.delete(item)
-      if (unread.size >= unreadMax && !unread.has(item) && !stop.signal.aborted)
+      if (unread.size >= unreadMax && !unread.has(item) && !reading.signal.aborted)
         await new Promise<void>((resolve) => {
           makeRoom = resolve
         })
@@ -49,7 +51,7 @@ export async function* readAhead(
         })
     }
   } finally {
-    stop.abort()
+    reading.end()
     makeRoom()
   }
 }

@@ -20,8 +20,11 @@ export interface NodeResponse {
   readonly body: unknown
   /** True if the response is known to be a node's own, whatever its body is. */
   readonly isOwn?: boolean
-  /** The bytes of an event stream or a backup. They end early, or throw, if the connection fails or falls silent. */
-  readonly stream?: AsyncIterable<Uint8Array>
+  /**
+   * The parts of an event stream or a backup: bytes over HTTP, and strings over a WebSocket. They end early, or throw, if
+   * the connection fails or falls silent.
+   */
+  readonly stream?: AsyncIterable<Uint8Array | string>
   /** The outcome of a command that has failed, over all its attempts. `Nodes.ask` sets it. */
   readonly outcome?: Outcome
 }

@@ -44,7 +44,7 @@ export interface Change<Value = unknown> {
 }
 
 /** One event of a stream. `name` is `change` for a table, and otherwise `value`, `event` or `item`. */
-interface Item {
+export interface Item {
   readonly name: string
   readonly data: unknown
 }

@@ -38,7 +38,15 @@ const handshakeMs = 1_000
 const afterTurn = (task: () => void): unknown =>
   ((globalThis as { setImmediate?: (task: () => void) => unknown }).setImmediate ?? queueMicrotask)(task)
 
-const encoder = new TextEncoder()
+/** Returns the size of a string in UTF-8. Each half of a surrogate pair counts two bytes. */
+function countBytes(text: string): number {
+  let bytes = text.length
+  for (let place = 0; place < text.length; place++) {
+    const code = text.charCodeAt(place)
+    if (code >= 0x80) bytes += code < 0x800 || (code >= 0xd800 && code < 0xe000) ? 1 : 2
+  }
+  return bytes
+}
 
 class OpenCall implements Flight {
   readonly channel: WebSocketChannel
@@ -200,16 +208,16 @@ export class WebSocketChannel implements Channel {
     else call.wake()
   }
 
-  async *#read(call: OpenCall): AsyncGenerator<Uint8Array> {
+  async *#read(call: OpenCall): AsyncGenerator<string> {
     let readBytes = 0
     while (call.text !== '' || this.#calls.get(call.id)) {
       if (call.text === '')
         await new Promise<void>((resolve) => {
           call.wake = resolve
         })
-      const part = encoder.encode(call.text)
+      const part = call.text
       call.text = ''
-      readBytes += part.length
+      readBytes += countBytes(part)
       if (readBytes >= streamWindowBytes / 4) {
         this.#enqueue(formatMessage(['read', call.id, readBytes]))
         readBytes = 0

@@ -101,12 +101,21 @@ class RunWorker {
   async perform(handler: Handler): Promise<void> {
     // The node grants a lease once the group knows that the run starts. A dead host can delay this for long.
     while (this.#lease === null && !this.#wanted.signal.aborted) await this.#send()
-    using lease = this.#lease
+    const lease = this.#lease
     if (lease === null) return
-    using work = new Lease({ within: [this.#wanted, lease] })
-    if (work.signal.aborted) return
+    const work = new Lease({ within: [this.#wanted, lease] })
+    try {
+      if (!work.signal.aborted) await this.#runWithin(lease, handler, work.signal)
+    } finally {
+      work.dispose()
+      lease.dispose()
+    }
+  }
+
+  /** Renews the lease while the handler runs, and then reports the outcome. */
+  async #runWithin(lease: Lease, handler: Handler, signal: AbortSignal): Promise<void> {
     const finished = new AbortController()
-    const called = this.#call(handler, work.signal).finally(() => finished.abort())
+    const called = this.#call(handler, signal).finally(() => finished.abort())
     while (!finished.signal.aborted && !lease.signal.aborted) {
       await pause(Math.max(Math.min(this.#leaseMs / 4, renewalMs.usual), renewalMs.least), finished.signal)
       if (!finished.signal.aborted) await this.#send()

@@ -71,7 +71,7 @@ export async function acquire(
   signal?.throwIfAborted()
   const endMs = performance.now() + waitMs
   // `AbortSignal.any` would take memory until the session ends, which may be in years.
-  using wanted = signal && new Lease({ within: [commands.lease], signal })
+  const wanted = signal && new Lease({ within: [commands.lease], signal })
   const retry = commands.retryOptions(wanted?.signal, waitMs)
   const hold = { ...retry, holdMs: waitMs === 0 ? 0 : holdMs }
   const fields = () => {
@@ -90,6 +90,8 @@ export async function acquire(
     if (error instanceof ServiceRejection && error.code === 'deadlock')
       throw new ServiceRejection(error.code, error.message, error.data, 'unapplied')
     throw error
+  } finally {
+    wanted?.dispose()
   }
   // If this process was paused before it could read the response, others may have got the locks since.
   commands.lease.signal.throwIfAborted()
@@ -182,7 +184,7 @@ export class Lock implements HeldLease, AsyncDisposable, Disposable {
       // A holder may ask afterwards whether it had the lock until the end.
       const { signal } = this.#commands.lease
       if (signal.aborted) this.lose(signal.reason)
-      this.#lease?.[Symbol.dispose]()
+      this.#lease?.dispose()
       this.#releasing = this.#commands.cancel(this.#id).catch((error) => {
         this.#releasing = undefined
         void this.#commands.withdraw(this.#id)

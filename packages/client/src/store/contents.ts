@@ -7,7 +7,7 @@ export type KeyName = Pick<KeyContent, 'key' | 'keyBase64'>
 
 /** The reverse of `decodeValue`. */
 export const encodeValue = (value: string | Uint8Array): Pick<KeyContent, 'value' | 'encoding'> =>
-  value instanceof Uint8Array ? { value: toBase64(value), encoding: 'base64' } : { value }
+  ArrayBuffer.isView(value) ? { value: toBase64(value), encoding: 'base64' } : { value }
 
 /** Returns a value as `put` takes it: as text, or as bytes if it is not UTF-8. */
 export function decodeValue({

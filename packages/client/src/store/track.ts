@@ -1,5 +1,6 @@
 // Turns a watch into the keys at its start, and sets of changes that belong together.
 
+import { Lease } from '@quorate/lease'
 import type { KeyChange } from '../types.ts'
 import { decodeValue } from './contents.ts'
 
@@ -29,16 +30,23 @@ export async function trackKeys(
   handler: (changes: TrackedChanges) => void,
   failed: (error: Error) => void,
 ): Promise<TrackedKeys> {
-  const stop = new AbortController()
-  const signal = AbortSignal.any([closing, stop.signal])
+  const tracking = new Lease({ signal: closing })
+  const { signal } = tracking
   const sets = joinChanges(watch(signal))
-  const { value: first = [] } = await sets.next()
+  const { value: first = [] } = await sets.next().catch((error) => {
+    tracking.end()
+    throw error
+  })
   const report = async (): Promise<void> => {
     for await (const differences of sets) if (differences.length > 0) handler({ cause: 'set', differences })
   }
   // The caller receives the entries before the first change.
-  setTimeout(() => report().catch((error) => signal.aborted || failed(error)))
-  return { entries: first.flatMap(({ value }) => value ?? []), stop: () => stop.abort() }
+  setTimeout(() =>
+    report()
+      .catch((error) => signal.aborted || failed(error))
+      .finally(() => tracking.end()),
+  )
+  return { entries: first.flatMap(({ value }) => value ?? []), stop: () => tracking.end() }
 }
 
 /** Yields the changes up to each `current`. */
