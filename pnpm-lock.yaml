@@ -398,9 +398,6 @@ importers:
       '@quorate/server':
         specifier: workspace:*
         version: link:../../packages/server
-      immer:
-        specifier: 11.2.10
-        version: 11.2.10
       prom-client:
         specifier: 15.1.3
         version: 15.1.3
@@ -423,9 +420,6 @@ importers:
       '@quorate/server':
         specifier: workspace:*
         version: link:../../packages/server
-      immer:
-        specifier: 11.2.10
-        version: 11.2.10
       prom-client:
         specifier: 15.1.3
         version: 15.1.3
@@ -500,9 +494,6 @@ importers:
       fastify:
         specifier: 5.12.8
         version: 5.12.8
-      immer:
-        specifier: 11.2.10
-        version: 11.2.10
       light-my-request:
         specifier: 6.6.0
         version: 6.6.0

@@ -35,7 +35,7 @@ export const newLeases = () => new Table<Lease>().indexedBy({ owner: (lease) => 
 type Leases = ReturnType<typeof newLeases>
 
 /** The part of the state that all versions share. */
-interface WithLeases {
+export interface WithLeases {
   readonly leases: Leases
   readonly pools: { get(name: string): { readonly webhook: string | undefined } | undefined }
 }

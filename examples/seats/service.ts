@@ -12,7 +12,7 @@ const seatsPerUserMax = 8
 const seatNames = [...'ABCDE'].flatMap((row) => [...'12345678'].map((number) => row + number))
 const seatName = z.enum(seatNames)
 
-interface Seat {
+export interface Seat {
   /** Missing while the seat is free. */
   readonly holder?: string
   readonly status: 'free' | 'held' | 'paying' | 'sold'
@@ -20,7 +20,7 @@ interface Seat {
 
 const free: Seat = { status: 'free' }
 
-interface Order {
+export interface Order {
   readonly seat: string
   readonly holder: string
   /** The same for all attempts, so that the payment provider charges only once. */

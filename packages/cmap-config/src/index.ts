@@ -5,6 +5,7 @@ export {
   type Handle,
   type HandleOptions,
 } from '@quorate/corosync-ffi'
+export type { StandardSchemaV1 } from '@standard-schema/spec'
 export { Cmap, type CmapOptions } from './cmap/cmap.ts'
 export {
   CmapConnection,

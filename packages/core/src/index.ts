@@ -1,6 +1,7 @@
 // The package's public API: for applications. Packages that implement a port also import `@quorate/core/ports`.
 
 export type { HeldLease } from '@quorate/lease'
+export type { StandardSchemaV1 } from '@standard-schema/spec'
 export {
   type Outcome,
   QuorateError,
@@ -58,12 +59,14 @@ export type {
 } from './machine/history.ts'
 export type { Idempotency } from './machine/idempotency.ts'
 export type { Schema } from './machine/input-schemas.ts'
+export type { Draft, DraftObject, Immutable } from './machine/mutability.ts'
 export type { DrainEnd } from './machine/nodes.ts'
 export type { PendingCall, PendingEffect, PendingTimer } from './machine/pending-work.ts'
 export { estimateTimerBytes, shareMemory } from './machine/quotas.ts'
 export { isRejection, type RejectionCodeOf, type ReservedRejectionCode } from './machine/rejections.ts'
 export type { StateMemory } from './machine/replicated-state.ts'
 export type { GroupMember, MembershipChange } from './machine/sessions.ts'
+export type { Reusable } from './machine/successor.ts'
 export {
   type ReadonlyTable,
   Table,

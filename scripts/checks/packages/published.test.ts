@@ -47,7 +47,7 @@ for (const folder of packageFolders) {
     const manifest = JSON.parse(readFileSync(join(root, folder, 'package.json'), 'utf8'))
     for (const conditions of Object.values<Record<string, string>>(manifest.exports))
       delete conditions['@quorate/source']
-    equal(manifest.publishConfig.exports, manifest.exports)
+    equal(manifest.publishConfig.exports, { ...manifest.exports, './internal/*': { types: './dist/*.d.ts' } })
   })
 }
 

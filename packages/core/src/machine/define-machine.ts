@@ -1,5 +1,4 @@
 import { inspect } from 'node:util'
-import type { Draft, Immutable } from 'immer'
 import { failOnProblem, namesOf, unknownName } from '../check-options.ts'
 import { badOption } from '../errors.ts'
 import { ApplicationState, type MachineFunctions, type ReducerFunction } from './application-state.ts'
@@ -15,6 +14,7 @@ import {
 } from './effects/definitions.ts'
 import { isReserved } from './effects/effects.ts'
 import { type GivenInput, inputParser, type ParsedInput, type Schema } from './input-schemas.ts'
+import type { Draft, Immutable } from './mutability.ts'
 import { checkRejections, forbidUndeclaredCodes, type ReservedRejectionCode } from './rejections.ts'
 import type { MembershipChange } from './sessions.ts'
 import type { CheckedVersion, MigratedState, MigrateRule, Reusable } from './successor.ts'
@@ -364,16 +364,12 @@ export interface Machine<
    * as the machine's tables, even if a tool with another copy has loaded the machine.
    */
   open(): ApplicationState
-  readonly [stateType]?: State
-  readonly [commandTypes]?: CommandTypes
-  readonly [effectTypes]?: EffectTypes
-  readonly [eventType]?: Event
+  // These fields only carry types. A user's declarations could not name symbols as their keys.
+  readonly '~state'?: State
+  readonly '~commands'?: CommandTypes
+  readonly '~effects'?: EffectTypes
+  readonly '~event'?: Event
 }
-
-declare const stateType: unique symbol
-declare const commandTypes: unique symbol
-declare const effectTypes: unique symbol
-declare const eventType: unique symbol
 
 /** The type of `replica.state` for a machine: `StateOf<typeof counter>`. */
 export type StateOf<M> = M extends Machine<infer State, unknown> ? State : never
@@ -406,7 +402,7 @@ export type ReducerCommands<All, Inputs = unknown> = {
 }
 
 /**
- * The type of a state in reducers, and so in their helpers: immer's `Draft`, except that tables keep their type.
+ * The type of a state in reducers, and so in their helpers: `Draft`, except that tables keep their type.
  *
  * ```ts
  * const initial = () => ({ seats: new Table<Seat>() })
@@ -416,7 +412,7 @@ export type ReducerCommands<All, Inputs = unknown> = {
 export type DraftState<State> =
   TableNames<State> extends never ? Draft<State> : { -readonly [Name in keyof State]: DraftPart<State[Name]> }
 
-/** The type of a state for readers: immer's `Immutable`, with a `ReadonlyTable` for each table. Reducers can pass theirs. */
+/** The type of a state for readers: `Immutable`, with a `ReadonlyTable` for each table. Reducers can pass theirs. */
 export type ReadonlyState<State> =
   TableNames<State> extends never
     ? Immutable<State>

@@ -1,9 +1,9 @@
 // The compiler's rules for a version of a machine that has a `previous` one.
 
-import type { Immutable } from 'immer'
 import type { AnyEffects, AnyTimers, Context, InputOf } from './context.ts'
 import type { DraftState, EffectsOf, EventOf, Machine, ReadonlyState, StateOf } from './define-machine.ts'
 import type { EffectWork } from './effects/definitions.ts'
+import type { Immutable } from './mutability.ts'
 import type { ReadonlyTable, Table } from './tables/table.ts'
 
 /** The result of `migrate`: a state whose tables need no indexes, and may be those of the old state. */

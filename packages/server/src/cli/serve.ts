@@ -77,7 +77,7 @@ interface DevOption {
   readonly dev?: true | undefined
 }
 
-interface Options extends DevOption {
+export interface Options extends DevOption {
   readonly group: string
   readonly host?: string | undefined
   readonly port: number

@@ -10,7 +10,6 @@ import {
   type Transport,
 } from '@quorate/core'
 import type { FileStorage } from '@quorate/storage'
-import type { FastifyInstance } from 'fastify'
 import { pino } from 'pino'
 import { Registry } from 'prom-client'
 import { Admission } from '../access/admission.ts'
@@ -38,6 +37,7 @@ import { Dispatcher } from '../dispatch/dispatcher.ts'
 import { EventStreams } from '../dispatch/event-streams.ts'
 import { Failures } from '../dispatch/failures.ts'
 import { Polls } from '../dispatch/polls.ts'
+import type { App } from '../foreign-types.ts'
 import { Backlog } from '../overload/backlog.ts'
 import { CommandWindow } from '../overload/command-window.ts'
 import { FairScheduler } from '../overload/fair-scheduler.ts'
@@ -113,7 +113,7 @@ export interface OpenNode<M extends Machine> {
   readonly replica: Replica<M>
   /** The node of the whole machine. */
   readonly service: ServiceNode<M>
-  readonly app: FastifyInstance
+  readonly app: App
   /** Returns the metrics of the node and of all its services. */
   collectMetrics(): Registry
   /** The events that this node has seen. */

@@ -39,7 +39,7 @@ export interface CombinedService<Parts>
   readonly parts: Parts
 }
 
-interface NoOperations extends ServiceTypes {
+export interface NoOperations extends ServiceTypes {
   readonly event: never
 }
 

@@ -24,7 +24,7 @@ import { expandEntry, expandEvents, rejectDefinition } from './shorthand.ts'
 export interface AdapterOptions<M extends Machine, Context> {}
 
 /** The options whose types a later version takes over as they are. */
-interface PlainOptions<M extends Machine, Events, Kinds extends string> {
+export interface PlainOptions<M extends Machine, Events, Kinds extends string> {
   /** The role that may follow the machine's events. Default: none may. */
   readonly events?: Events & Role
   /** HTTP statuses of rejections, by their codes. Default: 409. */

@@ -12,18 +12,18 @@ export interface ProcessFault {
 }
 
 /** Kills the daemons and replicas of all nodes together, as a power failure does. Only for replicas with storage. */
-interface PowerFault {
+export interface PowerFault {
   readonly kind: 'kill-all'
 }
 
-interface PartitionFault {
+export interface PartitionFault {
   readonly kind: 'isolate' | 'split'
   /** Nodes of different groups do not reach each other. Each node is in one group. */
   readonly groups: readonly (readonly number[])[]
 }
 
 /** Two nodes do not reach each other, but both reach all others. Corosync then forms no stable ring. */
-interface PairFault {
+export interface PairFault {
   readonly kind: 'break-pair'
   readonly pair: readonly [number, number]
 }

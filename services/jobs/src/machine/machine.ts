@@ -8,8 +8,6 @@ import {
   type MembershipChange,
   type Replica,
 } from '@quorate/core'
-// The built declarations of this machine name types of immer.
-import type {} from 'immer'
 import {
   attemptEnded,
   beginAttempt,

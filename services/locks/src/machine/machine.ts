@@ -2,8 +2,6 @@
 // HTTP or access rights, and its only clock is cluster time.
 
 import { declareEvents, defineMachine, type Replica } from '@quorate/core'
-// The built declarations of this machine name types of immer.
-import type {} from 'immer'
 import { acquire, giveUp, release } from './acquire.ts'
 import { timersMax, timersPerEntryMax } from './config.ts'
 import type { LockEvent } from './events.ts'

@@ -31,7 +31,7 @@ export function forceRelease(
   return { requests }
 }
 
-interface TakeAwayInput {
+export interface TakeAwayInput {
   readonly lock: string
   /** Key in the table of holders from which to continue. */
   readonly from: string

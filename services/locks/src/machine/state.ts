@@ -23,13 +23,13 @@ export interface Session {
 }
 
 /** An ordinary lock: held by one owner, or shared by several. */
-interface LockWant {
+export interface LockWant {
   readonly mode: 'exclusive' | 'shared'
   readonly lock: string
 }
 
 /** Some of the permits of a semaphore. */
-interface PermitsWant {
+export interface PermitsWant {
   readonly mode: 'permits'
   readonly lock: string
   /** Number of permits to acquire. */

@@ -2,8 +2,6 @@
 // gRPC or permissions.
 
 import { type Context, defineMachine, type Replica } from '@quorate/core'
-// The built declarations of this machine name types of immer.
-import type {} from 'immer'
 import { scheduleAging } from './changes.ts'
 import { age, compact, noticeNewHistory, sweep } from './compaction.ts'
 import { type Config, config } from './config.ts'

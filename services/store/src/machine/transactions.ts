@@ -43,7 +43,7 @@ export type Comparison = { readonly range: KeyRange; readonly is: '=' | '!=' | '
   | { readonly field: 'value'; readonly than: Uint8Array }
 )
 
-interface Put {
+export interface Put {
   readonly type: 'put'
   readonly key: Key
   /** With `keep` here or in `lease`, the key must exist. */

@@ -51,7 +51,7 @@ const batchBytes = 64 * 1024
 type Node = Pick<ServiceNode<typeof store>, 'replica' | 'waits'>
 
 /** The idle watches with equal ranges. They share a wait, because thousands may follow one key. */
-interface IdleGroup {
+export interface IdleGroup {
   readonly id: string
   readonly watches: Set<Watch>
   /** `null` if they wait for the next `state` of `Watches`, whatever changes. */

@@ -5,13 +5,13 @@
 // - A table that a reader received accepts no writes.
 
 import { type InspectOptions, inspect } from 'node:util'
-import type { Draft, Immutable } from 'immer'
 import { failOnProblem, namesOf, unknownName } from '../../check-options.ts'
 import { badOption, messageOf, QuorateError } from '../../errors.ts'
 import { describedAs } from '../data/encode.ts'
 import { lendMutables } from '../determinism/mutable-values.ts'
 import { createImmer } from '../drafts.ts'
 import { mayMakeTable } from '../journal.ts'
+import type { Draft, Immutable } from '../mutability.ts'
 import { type Scan, scanProperty } from './table-cursors.ts'
 import {
   type IndexBounds,

@@ -6,7 +6,6 @@
 // Readers and the follower's history keep earlier states. The test also checks that later entries do not change these
 // states. A failure names its seed, and QUORATE_SEED=N repeats only that run.
 
-import type { Immutable } from 'immer'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { Rejection } from '../../errors.ts'
@@ -27,6 +26,7 @@ import {
   view,
 } from '../machine.test-support.ts'
 import { MachineView } from '../machine-view.ts'
+import type { Immutable } from '../mutability.ts'
 import {
   Bug,
   type NaiveCommand,

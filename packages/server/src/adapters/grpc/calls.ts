@@ -117,11 +117,11 @@ export type RpcMethod<Request = never, Response = object> = RpcRule<Request> & {
   encode(response: Response): Uint8Array
 } & (UnaryMethod<Request, Response> | StreamMethod<Request, Response>)
 
-interface UnaryMethod<Request = never, Response = object> {
+export interface UnaryMethod<Request = never, Response = object> {
   respond(request: Request, call: RpcCall): RpcResult<Response> | Promise<RpcResult<Response>>
 }
 
-interface StreamMethod<Request = never, Response = object> {
+export interface StreamMethod<Request = never, Response = object> {
   /** The node takes the next item only when the client can receive it, and in the client's turn. */
   stream(requests: AsyncIterable<Request>, call: RpcCall): AsyncIterable<StreamItem<Response>>
 }
