@@ -4,7 +4,7 @@ import { existsSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { test } from 'uvu'
 import { equal, ok } from 'uvu/assert'
-import { pathsBelow } from '../docs/markdown.ts'
+import { pathsBelow, readCodeBlocks } from '../docs/markdown.ts'
 import { generateReference } from '../docs/reference.ts'
 import { root } from '../root.ts'
 import { temporaryFolder } from '../temporary-folder.ts'
@@ -92,13 +92,7 @@ test('every TypeScript example compiles as it stands', async () => {
   const project = { extends: join(root, 'tsconfig.base.json'), compilerOptions, include: ['*.ts'] }
   writeFileSync(join(folder, 'package.json'), '{ "type": "module" }')
   writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify(project))
-  // Each file is named after its page, so that errors show the page: README.md.1.ts is the first example of README.md.
-  for (const { path, text } of pages)
-    for (const [i, [, example = '']] of [...text.matchAll(/^```ts\n(.*?)^```/gms)].entries()) {
-      // Others can import an example whose first line names its file, as in `// service.ts`.
-      const name = /^\/\/ ([\w-]+\.ts)\b/.exec(example)?.[1] ?? `${path.replaceAll('/', '.')}.${i + 1}.ts`
-      writeFileSync(join(folder, name), `${example}\nexport {}\n`, { flag: 'wx' })
-    }
+  for (const [name, code] of Object.entries(readCodeBlocks())) writeFileSync(join(folder, name), code)
   await run(tool('tsc'), ['-p', '.'], folder)
 })
 

@@ -8,9 +8,12 @@ import { equal, is } from 'uvu/assert'
 import { packageFolders, root } from '../root.ts'
 import { temporaryFolder } from '../temporary-folder.ts'
 import { run, tool } from '../tools.ts'
+import { checkBuilds } from './packages/builds.ts'
 import { checkEsbuild, checkNext } from './packages/bundles.ts'
 import { checkClient } from './packages/client.ts'
+import { checkDeclarations } from './packages/declarations.ts'
 import { install, packedManifest } from './packages/installed.ts'
+import { checkJsdom, jsdomRunners } from './packages/jsdom.ts'
 import { programProblems } from './packages/programs.ts'
 import { manifestProblems, tarballProblems } from './packages/published.ts'
 import { packCopy } from './packages/tarballs.ts'
@@ -18,7 +21,9 @@ import { packCopy } from './packages/tarballs.ts'
 /** Returns the names under which a package can be imported. */
 async function importNamesOf(tarball: string): Promise<string[]> {
   const { name, exports } = await packedManifest(tarball)
-  return Object.keys(exports).map((subpath) => `${name}${subpath.slice(1)}`)
+  return Object.keys(exports)
+    .filter((subpath) => !subpath.endsWith('*'))
+    .map((subpath) => `${name}${subpath.slice(1)}`)
 }
 
 /** Imports each module in plain Node.js, as a user's program does. */
@@ -54,13 +59,13 @@ async function checkTarballs(tarballs: readonly string[]): Promise<void> {
 }
 
 const { workspace, tarballs } = await packCopy()
+const user = temporaryFolder('user')
+await install(tarballs, user, workspace)
+const importNames = (await Promise.all(tarballs.map(importNamesOf))).flat()
 
 test('every package can be built, packed, installed and imported, and its programs start', async () => {
   is(tarballs.length, packageFolders.length)
   await checkTarballs(tarballs)
-  const user = temporaryFolder('user')
-  await install(tarballs, user, workspace)
-  const importNames = (await Promise.all(tarballs.map(importNamesOf))).flat()
   await load(importNames, user)
   await checkTypes(importNames, user)
   equal(await programProblems(user), [])
@@ -72,5 +77,13 @@ test('the client has few dependencies and no native code, and can be bundled for
 test('in an ES bundle of esbuild for Node.js, the client uses a WebSocket', () => checkEsbuild(tarballs))
 
 test('in a production build of Next.js, the client uses a WebSocket', () => checkNext(tarballs))
+
+test("a user's declarations can name every type that is inferred from the packages", () =>
+  checkDeclarations(user, importNames))
+
+test('a build with native addons or other files fails, and each advice works', () => checkBuilds(user))
+
+for (const [name, runner] of Object.entries(jsdomRunners))
+  test(`the client works in the jsdom of ${name}`, () => checkJsdom(runner, tarballs, importNames))
 
 test.run()

@@ -1,6 +1,6 @@
 // Finds, reads and writes Markdown as the repository has it.
 
-import { readdirSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { root } from '../root.ts'
 
@@ -13,6 +13,21 @@ export function pathsBelow(folder: string, ending: string): string[] {
     if (entry.isDirectory()) return notSearched.has(entry.name) ? [] : pathsBelow(path, ending)
     return entry.name.endsWith(ending) ? [path] : []
   })
+}
+
+/** Returns the TypeScript examples of all pages as modules, by file name: README.md.1.ts is the first of README.md. */
+export function readCodeBlocks(): Record<string, string> {
+  const modules: Record<string, string> = {}
+  for (const path of pathsBelow('.', '.md')) {
+    const blocks = [...readFileSync(join(root, path), 'utf8').matchAll(/^```ts\n(.*?)^```/gms)]
+    for (const [i, [, code = '']] of blocks.entries()) {
+      // Others can import an example whose first line names its file, as in `// service.ts`.
+      const name = /^\/\/ ([\w-]+\.ts)\b/.exec(code)?.[1] ?? `${path.replaceAll('/', '.')}.${i + 1}.ts`
+      if (name in modules) throw new Error(`Two examples have the name ${name}. Rename the one in ${path}`)
+      modules[name] = `${code}\nexport {}\n`
+    }
+  }
+  return modules
 }
 
 export function formatTable(head: readonly string[], rows: readonly (readonly string[])[]): string {

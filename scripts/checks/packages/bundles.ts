@@ -25,7 +25,10 @@ export async function call(url) {
   return value
 }`
 
-async function createProject(tarballs: readonly string[], others: readonly string[] = []): Promise<string> {
+export async function createProject(
+  tarballs: readonly string[],
+  others: readonly string[] = [],
+): Promise<string> {
   const project = temporaryFolder('bundle')
   const needed = tarballs.filter((path) => /quorate-(client|lease)-[^/]*$/.test(path))
   writeFileSync(join(project, 'package.json'), '{ "type": "module" }')

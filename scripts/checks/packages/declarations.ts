@@ -1,0 +1,95 @@
+// Writes the declarations of a user's packages, which can import only their direct dependencies, as under pnpm. The
+// compiler fails if an inferred type has no name in these. Needs the npm registry.
+
+import { copyFileSync, mkdirSync, readFileSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { ok } from 'uvu/assert'
+import { pathsBelow, readCodeBlocks } from '../../docs/markdown.ts'
+import { root } from '../../root.ts'
+import { temporaryFolder } from '../../temporary-folder.ts'
+import { run, tool } from '../../tools.ts'
+
+/** Code by its path. */
+type Sources = Readonly<Record<string, string>>
+
+const read = (path: string): string => readFileSync(join(root, path), 'utf8')
+
+/** Returns the template and the examples, also those of the documentation. They export all that they declare. */
+function readExamples(): Sources {
+  const files = ['scripts/create/template', 'examples']
+    .flatMap((folder) => pathsBelow(folder, '.ts'))
+    .filter((path) => !/\.test\.|\/page\//.test(path))
+  const all = { ...Object.fromEntries(files.map((path) => [path, read(path)])), ...readCodeBlocks() }
+  const exportAll = (code: string): string =>
+    code.replace(/^(await )?using /gm, 'const ').replace(/^(const|function|async function) /gm, 'export $&')
+  return Object.fromEntries(Object.entries(all).map(([path, code]) => [path, exportAll(code)]))
+}
+
+const listPackages = (code: string): string[] => code.match(/(?<= from ')(@[\w-]+\/)?[\w-]+(?=['/])/g) ?? []
+
+/** Creates a package that depends only on what `sources` import. */
+function createPackage(sources: Sources, installed: string): string {
+  const folder = temporaryFolder('declarations')
+  const locate = (path: string): string => {
+    mkdirSync(dirname(join(folder, path)), { recursive: true })
+    return join(folder, path)
+  }
+  const names = [...new Set(['@types/node', ...Object.values(sources).flatMap(listPackages)])]
+  for (const name of names) {
+    const path = `node_modules/${name}`
+    symlinkSync(realpathSync(join(name.includes('quorate') ? installed : root, path)), locate(path))
+  }
+  for (const [path, code] of Object.entries(sources)) writeFileSync(locate(path), code)
+  const dependencies = Object.fromEntries(names.map((name) => [name, '*']))
+  writeFileSync(locate('package.json'), JSON.stringify({ type: 'module', dependencies }))
+  const compilerOptions = {
+    composite: true,
+    emitDeclarationOnly: true,
+    noUnusedLocals: false,
+    outDir: 'dist',
+  }
+  writeFileSync(
+    locate('tsconfig.json'),
+    JSON.stringify({ extends: join(root, 'tsconfig.base.json'), compilerOptions }),
+  )
+  return folder
+}
+
+/** Returns whether docs/compatibility.md promises an entry point. */
+function isPublic(name: string): boolean {
+  const [paragraph = ''] = /\*\*Internal exports.*?\n- /s.exec(read('docs/compatibility.md')) ?? []
+  const internal = paragraph.match(/(?<=`)[@\w][\w/-]+(?=`)/g) ?? []
+  return (
+    !name.endsWith('/internal') &&
+    !internal.some((each) => name.startsWith(each) || name.startsWith(`@quorate/${each}`))
+  )
+}
+
+/** Infers a type of each kind that the main entry points lack: internal ones, and those of dependencies. */
+const parts = `
+import { declareEvents } from '@quorate/core'
+import { type Call, DevGroup } from '@quorate/server'
+import { machine, service } from './service.ts'
+export const node = { ...(await DevGroup.open(service)).node(1) }
+export const copies = [{ ...machine }, { ...service }, { ...node.service }, { ...declareEvents() }] as const
+export const identify = (call: Call<typeof machine>) => call.identity
+`
+
+/** @param installed a folder in which the packages are installed */
+export async function checkDeclarations(installed: string, importNames: readonly string[]): Promise<void> {
+  const tools = temporaryFolder('typescript')
+  await run('npm', ['install', '--prefer-offline', '--no-audit', '--prefix', tools, 'typescript@5.8.3'])
+  const template = { 'service.ts': read('scripts/create/template/src/service.ts'), 'parts.ts': parts }
+  for (const compiler of [tool('tsc'), join(tools, 'node_modules/.bin/tsc')])
+    await run(compiler, [], createPackage(template, installed))
+  await run(tool('tsc'), [], createPackage(readExamples(), installed))
+
+  const sweep = join(tools, 'unnamed-types.mjs')
+  copyFileSync(join(root, 'scripts/own-project/unnamed-types.js'), sweep)
+  const modules = importNames
+    .filter(isPublic)
+    .map((name, place) => `export * as module${place} from '${name}'\n`)
+  const folder = createPackage({ 'all.ts': modules.join('') }, installed)
+  const unnamed = await run(process.execPath, [sweep, join(folder, 'all.ts')], folder)
+  ok(unnamed === '', unnamed)
+}

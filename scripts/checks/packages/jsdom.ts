@@ -1,0 +1,60 @@
+// Runs scripts/own-project/jsdom-tests.js with the packed client against real nodes. Needs the npm registry.
+
+import { copyFileSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { DevGroup } from '@quorate/server'
+import { build } from 'esbuild'
+import { service } from 'quorate'
+import { ok } from 'uvu/assert'
+import { hangLimitMs } from '../../../test/support/wait-until.ts'
+import { root } from '../../root.ts'
+import { run } from '../../tools.ts'
+import { createProject } from './bundles.ts'
+
+interface Runner {
+  readonly packages: readonly string[]
+  /** Arguments for Node.js. */
+  readonly command: string
+}
+
+const { devDependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
+
+const jest = (version: number, environment: string, ...more: string[]): Runner => ({
+  packages: [`jest@${version}`, `jest-environment-jsdom@${version}`, ...more],
+  command: `--experimental-vm-modules node_modules/.bin/jest --transform={} --env=${environment}`,
+})
+
+const vitest = (pool: string): Runner => ({
+  packages: [`vitest@${devDependencies.vitest}`, 'jsdom@27'],
+  command: `node_modules/.bin/vitest run --globals --environment=jsdom --pool=${pool}`,
+})
+
+export const jsdomRunners: Readonly<Record<string, Runner>> = {
+  'jest 29': jest(29, 'jsdom'),
+  'jest 30': jest(30, 'jsdom'),
+  'jest-fixed-jsdom': jest(30, 'jest-fixed-jsdom', 'jest-fixed-jsdom@0.0.11'),
+  vitest: vitest('forks'),
+  'vitest with vmForks': vitest('vmForks'),
+}
+
+/** @param importNames all entry points. The tests import those that can be bundled for a browser */
+export async function checkJsdom(
+  { packages, command }: Runner,
+  tarballs: readonly string[],
+  importNames: readonly string[],
+): Promise<void> {
+  const core = tarballs.filter((path) => /quorate-core-[^/]*$/.test(path))
+  const project = await createProject(tarballs, [...core, ...packages])
+  copyFileSync(join(root, 'scripts/own-project/jsdom-tests.js'), join(project, 'page.test.js'))
+  const options = { absWorkingDir: project, bundle: true, write: false, logLevel: 'silent' } as const
+  const bundles = await Promise.allSettled(
+    importNames.map((name) => build({ ...options, entryPoints: [name] })),
+  )
+  const entryPoints = importNames.filter((_, place) => bundles[place]?.status === 'fulfilled')
+  ok(entryPoints.includes('@quorate/client/base'))
+  await using group = await DevGroup.open(service, { log: null, limits: { deadlineMs: hangLimitMs } })
+  const given = JSON.stringify({ entryPoints, urls: [group.url(3), group.url(1)] })
+  await group.crash(3)
+  const runner = [process.execPath, ...command.split(' '), `--testTimeout=${hangLimitMs}`]
+  await run('env', [`QUORATE_TEST=${given}`, ...runner], project)
+}
