@@ -52,7 +52,11 @@ export async function checkJsdom(
   )
   const entryPoints = importNames.filter((_, place) => bundles[place]?.status === 'fulfilled')
   ok(entryPoints.includes('@quorate/client/base'))
-  await using group = await DevGroup.open(service, { log: null, limits: { deadlineMs: hangLimitMs } })
+  await using group = await DevGroup.open(service, {
+    allowedHosts: ['localhost'],
+    log: null,
+    limits: { deadlineMs: hangLimitMs },
+  })
   const given = JSON.stringify({ entryPoints, urls: [group.url(3), group.url(1)] })
   await group.crash(3)
   const runner = [process.execPath, ...command.split(' '), `--testTimeout=${hangLimitMs}`]

@@ -57,7 +57,8 @@ function send(
 ): Promise<Reply | NoResponse> {
   if (typeof fetch === 'undefined') {
     // The client probes this path after a WebSocket has failed. It can still use another node.
-    if (path === webSocketPath) return Promise.resolve(new NoResponse('no WebSocket has opened', false))
+    const reason = 'no WebSocket has opened: the node is down, or needs --allow-host for this page'
+    if (path === webSocketPath) return Promise.resolve(new NoResponse(reason, false))
     throw new TypeError(
       `${path} needs fetch, which is missing here. Under jest, use the environment jest-fixed-jsdom`,
     )
