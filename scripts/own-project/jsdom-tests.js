@@ -52,7 +52,7 @@ test('keys take the bytes of any realm, and can be tracked', async () => {
   const store = new StoreClient(options)
   await store.put('bytes/a', Uint8Array.of(255))
   await store.put('bytes/b', Buffer.of(254))
-  const { entries } = await store.track('bytes/', () => {})
+  const { entries } = await store.track({ prefix: 'bytes/' }, () => {})
   expect(entries.map(({ value }) => [...value])).toEqual([[255], [254]])
   await store.close()
 })

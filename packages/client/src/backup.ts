@@ -1,5 +1,6 @@
 // Downloads a backup of a running group.
 
+import { throwIfAborted } from './base/abort.ts'
 import { errorOf, ServiceError } from './base/errors.ts'
 import { type ClientOptions, Nodes } from './base/nodes.ts'
 
@@ -29,7 +30,7 @@ export async function* downloadBackup({
       // A backup always uses HTTP.
       yield* response.stream as AsyncIterable<Uint8Array>
     } catch (cause) {
-      signal?.throwIfAborted()
+      throwIfAborted(signal)
       const message = `The backup from ${response.url} was interrupted before its end. Try again. If it fails again, see the log of that node`
       throw new ServiceError('interrupted', message, { cause })
     }

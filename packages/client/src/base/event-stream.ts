@@ -5,6 +5,7 @@
 // caller then gets `missed`, whose data is `{}`.
 
 import { createParser, type EventSourceMessage } from 'eventsource-parser'
+import { throwIfAborted } from './abort.ts'
 import { errorOf, failureOf, ServiceError } from './errors.ts'
 import type { Node } from './node.ts'
 import { type FinalResponse, type Nodes, type Policy, pause } from './nodes.ts'
@@ -64,7 +65,7 @@ export async function* follow(
       yield { event, data: JSON.parse(data), id, node }
       isFirst = event === 'open'
     }
-    signal.throwIfAborted()
+    throwIfAborted(signal)
     node.reconnect()
     // If the current node has rejected this stream, it would send the next one to the same node again.
     policy = {

@@ -1,5 +1,6 @@
 // Live values: each keeps the current result of a watch, for as long as it has subscribers.
 
+import { throwIfAborted } from './abort.ts'
 import { ServiceError } from './errors.ts'
 import { type Nodes, pause } from './nodes.ts'
 import type { Request } from './request.ts'
@@ -82,14 +83,14 @@ export class LiveValues {
 
   /** See `Connection.sync`. */
   async sync(signal?: AbortSignal): Promise<void> {
-    signal?.throwIfAborted()
+    throwIfAborted(signal)
     const nodes = this.#nodes
     const end = new AbortController()
     signal?.addEventListener('abort', () => end.abort(), { signal: end.signal })
     const synced = Promise.all(Array.from(this.#subscribed, (value) => value.sync()))
     const isSynced = await Promise.race([synced, pause(nodes.deadlineMs + nodes.extensionMs, end.signal)])
     end.abort()
-    signal?.throwIfAborted()
+    throwIfAborted(signal)
     if (nodes.closed.aborted) throw new ServiceError('unavailable', 'The client was closed')
     if (!isSynced)
       throw new ServiceError('unavailable', `No node has updated the live values. ${nodes.problems}`)
@@ -182,7 +183,7 @@ class LiveValue implements Live<unknown> {
     const options = { position: this.#position, untilMs: Number.POSITIVE_INFINITY, movesOn: true }
     try {
       for await (const batch of readBatches(this.#source, next, signal, options)) {
-        signal.throwIfAborted()
+        throwIfAborted(signal)
         if (batch === null) continue
         clearTimeout(timer)
         const value = applyBatch(this.#snapshot.value, batch, codec)

@@ -1,4 +1,5 @@
 import { Lease } from '@quorate/lease'
+import { throwIfAborted } from './abort.ts'
 
 /** Maximum number of unread items. An item that would exceed it waits until the caller takes another one. */
 const unreadMax = 10_000
@@ -38,7 +39,7 @@ export async function* readAhead(
   end.catch(() => {})
   try {
     for (;;) {
-      signal.throwIfAborted()
+      throwIfAborted(signal)
       const [next] = unread
       if (next !== undefined) {
         unread.delete(next)

@@ -1,5 +1,6 @@
 // Watches and events as their callers see them: whole commands, in order, across any number of connections.
 
+import { throwIfAborted } from './abort.ts'
 import { type FollowOptions, follow } from './event-stream.ts'
 import type { Nodes } from './nodes.ts'
 import type { Request } from './request.ts'
@@ -81,7 +82,7 @@ function toStream<Value>(
   const stop = new AbortController()
   const forward = (): void => stop.abort(given?.reason)
   async function* readUntilClosed(): AsyncGenerator<Value, void> {
-    given?.throwIfAborted()
+    throwIfAborted(given)
     given?.addEventListener('abort', forward)
     try {
       yield* read(stop.signal)

@@ -1,6 +1,7 @@
 // Requests for locks, and the lock that a session holds once its request is granted.
 
 import { type HeldLease, Lease } from '@quorate/lease'
+import { throwIfAborted } from '../base/abort.ts'
 import { ServiceRejection } from '../base/calls.ts'
 import { checkDuration } from '../base/encode.ts'
 import { inDoubt, ServiceError } from '../base/errors.ts'
@@ -68,7 +69,7 @@ export async function acquire(
   const { signal, waitMs = Number.POSITIVE_INFINITY, owner = id, ...rest } = options
   checkDuration('waitMs', waitMs)
   const isEndless = waitMs === Number.POSITIVE_INFINITY
-  signal?.throwIfAborted()
+  throwIfAborted(signal)
   const endMs = performance.now() + waitMs
   // `AbortSignal.any` would take memory until the session ends, which may be in years.
   const wanted = signal && new Lease({ within: [commands.lease], signal })
@@ -94,7 +95,7 @@ export async function acquire(
     wanted?.dispose()
   }
   // If this process was paused before it could read the response, others may have got the locks since.
-  commands.lease.signal.throwIfAborted()
+  throwIfAborted(commands.lease.signal)
   if (response.status === 'none' && isEndless)
     throw new ServiceError('released-by-operator', 'An operator took the lock away as soon as it was granted')
   return response.status === 'granted' ? { id, tokens: response.tokens } : null

@@ -1,5 +1,6 @@
 // A watch lists the keys at one revision, and then follows the changes after it. Both can continue at any node.
 
+import { throwIfAborted } from '../base/abort.ts'
 import type { ServiceCalls } from '../base/calls.ts'
 import { ServiceError } from '../base/errors.ts'
 import type { KeyChange, StoreOperations } from '../types.ts'
@@ -48,7 +49,7 @@ export async function* watchKeys(
   for (;;)
     try {
       for await (const change of startOver()) {
-        signal.throwIfAborted()
+        throwIfAborted(signal)
         if (change.type === 'delete') known.delete(identify(change))
         if (change.type === 'put') {
           const { key, keyBase64 } = change
@@ -57,7 +58,7 @@ export async function* watchKeys(
         yield change
       }
     } catch (error) {
-      signal.throwIfAborted()
+      throwIfAborted(signal)
       if (!(error instanceof ServiceError && lostRevision.includes(error.code))) throw error
     }
 }
