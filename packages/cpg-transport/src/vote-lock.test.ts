@@ -22,8 +22,7 @@ rootTest(
   'the lock cannot be taken if a process of another user occupies its socket, and the error names that process',
   async () => {
     const group = `${prefix}-blocked`
-    // The vote lock pads the name of its socket with NULs. Node 20 does this by itself, but Node 24 does not.
-    const name = `'\\0quorate-vote/1/${group}'.padEnd(108, '\\0')`
+    const name = `'\\0quorate-vote/${group}/1'.padEnd(108)`
     const program = `require('net').createServer().listen(${name}, () => console.log('listens'))`
     const child = spawn(process.execPath, ['-e', program], { uid: nobody, gid: nobody, cwd: '/' })
     await once(child.stdout, 'data')

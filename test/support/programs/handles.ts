@@ -6,6 +6,7 @@ import { createServer } from 'node:net'
 import { CmapConnection } from '@quorate/cmap-config'
 import { Library, unixListener } from '@quorate/corosync-ffi'
 import { Cpg, Quorum, VoteQuorum } from '@quorate/cpg-transport'
+import { bindSocket } from '../libc-sockets.ts'
 import { serve } from '../remote.ts'
 import { waitUntil } from '../wait-until.ts'
 
@@ -37,7 +38,8 @@ serve({
   /** Listens on a service's socket, and yields it to a waiting impostor just after the next probe. */
   async loseRace(service: string) {
     const name = service.padEnd(107, '\0')
-    const server = createServer((connection) => connection.destroy()).listen(`\0${name}`)
+    const fd = bindSocket('stream', `\0${name}`)
+    const server = createServer((connection) => connection.destroy()).listen({ fd })
     await once(server, 'listening')
     afterProbe = async () => {
       server.close()

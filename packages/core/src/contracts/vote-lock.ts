@@ -50,6 +50,7 @@ const scenes: Scenes = {
     const names = [
       ...[1, 2].map((nodeid) => ({ group, nodeid })),
       ...['a', 'b'].map((last) => ({ group: `${long}${last}`, nodeid: 1 })),
+      { group: `${group} `, nodeid: 1 },
     ]
     const held = await Promise.all(names.map((name) => lock.take(name, mustNotWait)))
     for (const each of held) await each.release()

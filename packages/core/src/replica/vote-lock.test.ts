@@ -109,7 +109,7 @@ test('a waiting process gets the vote of a killed process, but not that of a pau
   const second = open(`${group}-kill`)
   assert.match(
     await second.line(),
-    new RegExp(`^waits for the abstract socket @quorate-vote/1/${group}-kill$`),
+    new RegExp(`^waits for the abstract socket @quorate-vote/${group}-kill/1$`),
   )
   const next = second.line()
   first.child.kill('SIGSTOP')
@@ -124,8 +124,8 @@ test('a waiting process gets the vote of a killed process, but not that of a pau
 
 test('the socket has the same address on all versions of Node', async () => {
   const held = await systemVoteLock.take({ group: `${group}-address`, nodeid: 1 }, { waiting() {} })
-  // The kernel shows each NUL as `@`.
-  const address = `@quorate-vote/1/${group}-address`.padEnd(108, '@')
+  // The kernel shows each NUL as `@`. Some versions accept only the first, and others add more to a shorter name.
+  const address = `@quorate-vote/${group}-address/1`.padEnd(108)
   assert.ok(readFileSync('/proc/net/unix', 'latin1').includes(` ${address}\n`))
   await held.release()
 })

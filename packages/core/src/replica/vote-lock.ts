@@ -56,7 +56,7 @@ const attemptsPerCheck = 25
  * `listenerOf`, `take` reports this: it fails if the socket belongs neither to root nor to the user of this process.
  *
  * @param listenerOf returns the process that listens on the socket `name`, or `null` if there is none. The name starts
- * with `@` and may end with NULs. Throws if the listener accepts no connections.
+ * with `@`. Throws if the listener accepts no connections.
  */
 export function makeSystemVoteLock(listenerOf?: (name: string) => SocketListener | null): VoteLock {
   return {
@@ -125,14 +125,18 @@ function blocked({ group, nodeid }: VoteName, socket: string, by: string, cause?
 }
 
 /**
- * Pads a name with NULs. Node.js 20 does this automatically, but Node.js 24 does not. Without `fill`, their sockets
- * would have different names, and two replicas could hold the same vote.
+ * Pads a name with spaces to the maximum length, which gives it the same address on each version of Node.js. Node.js 20
+ * pads a shorter name with NULs, and later versions do not, so two replicas could hold the same vote. We cannot pad with
+ * NULs ourselves: libuv 1.49 and 1.50 reject them.
  */
-const fill = (name: string): string => name + '\0'.repeat(nameBytesMax - Buffer.byteLength(name))
+const fill = (name: string): string => name + ' '.repeat(nameBytesMax - Buffer.byteLength(name))
 
-/** Returns the name of a vote's socket. It contains the group's name if that is short enough. */
+/**
+ * Returns the name of a vote's socket. It contains the group's name if that is short enough. The nodeid comes last, so
+ * that a space at the end of the group's name differs from padding.
+ */
 function socketName({ group, nodeid }: VoteName): string {
-  const name = `quorate-vote/${nodeid}/${group}`
+  const name = `quorate-vote/${group}/${nodeid}`
   if (Buffer.byteLength(name) <= nameBytesMax) return name
-  return `quorate-vote/${nodeid}/sha256:${createHash('sha256').update(group).digest('hex')}`
+  return `quorate-vote/sha256:${createHash('sha256').update(group).digest('hex')}/${nodeid}`
 }

@@ -1,0 +1,72 @@
+// The README's replica runs on each supported Node.js. The test downloads the official binaries, because a
+// distribution's Node.js uses the distribution's libuv, and it is libuv whose versions treat sockets differently.
+
+import { readFileSync, symlinkSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { type ClusterNode, CorosyncCluster } from '@quorate/testkit'
+import { is } from 'uvu/assert'
+import { root } from '../../scripts/root.ts'
+import { temporaryFolder } from '../../scripts/temporary-folder.ts'
+import { run } from '../../scripts/tools.ts'
+import { clusterTest, longTokenMs } from '../support/cluster-test.ts'
+import { waitUntil } from '../support/wait-until.ts'
+
+const test = clusterTest('versions of Node.js')
+
+const { engines } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
+const oldest = `${engines.node.replace('>=', '')}.0`
+/** 22.14 has libuv 1.49, which rejects a NUL in the name of an abstract socket. */
+const versions = [oldest, '22.14.0', 'latest']
+
+const binaries = temporaryFolder('node')
+const project = temporaryFolder('readme')
+
+test.before(async () => {
+  const packages = versions.map((version) => `node-${version}@npm:node-linux-${process.arch}@${version}`)
+  await run('npm', ['install', '--prefix', binaries, '--no-bin-links', '--ignore-scripts', ...packages])
+  const readme = readFileSync(join(root, 'README.md'), 'utf8')
+  writeFileSync(join(project, 'replica.mts'), /^\/\/ replica.ts\n(.*?)^```/ms.exec(readme)?.[1] ?? '')
+  symlinkSync(join(root, 'node_modules'), join(project, 'node_modules'))
+})
+
+function startReplica(node: ClusterNode, version: string) {
+  const binary = join(binaries, `node_modules/node-${version}/bin/node`)
+  const args = ['--import', 'tsx', '--conditions=@quorate/source', 'replica.mts']
+  const child = node.spawn(binary, args, { cwd: project })
+  let output = ''
+  for (const stream of [child.stdout, child.stderr]) stream.on('data', (part) => (output += part))
+  return {
+    kill: () => child.kill('SIGKILL'),
+    async waitForOutput(pattern: RegExp): Promise<void> {
+      await waitUntil(
+        () => pattern.test(output) || child.exitCode !== null,
+        () => `Node.js ${version} prints ${pattern}:\n${output}`,
+      )
+      is(child.exitCode, null, `Node.js ${version} has exited:\n${output}`)
+    },
+  }
+}
+
+const sum = /^\d+$/m
+
+test(`replicas on Node.js ${versions.join(', ')} form one group, and each commits`, async () => {
+  await using cluster = await CorosyncCluster.start({ nodes: versions.length, tokenMs: longTokenMs })
+  const replicas = versions.map((version, place) => startReplica(cluster.node(place + 1), version))
+  await Promise.all(replicas.map((replica) => replica.waitForOutput(sum)))
+})
+
+for (const [place, version] of versions.entries()) {
+  const other = versions.at(place - 1) as string
+
+  test(`a replica on Node.js ${version} waits while one on ${other} holds the node's vote`, async () => {
+    await using cluster = await CorosyncCluster.start({ nodes: 1, tokenMs: longTokenMs })
+    const first = startReplica(cluster.node(1), other)
+    await first.waitForOutput(sum)
+    const second = startReplica(cluster.node(1), version)
+    await second.waitForOutput(/QUORATE_VOTE_HELD/)
+    first.kill()
+    await second.waitForOutput(sum)
+  })
+}
+
+test.run()
