@@ -31,4 +31,15 @@ test('an order fails if the process hangs', async () => {
   await replica.kill()
 })
 
+test('a replica waits for its daemon, but exits after an error that cannot pass, and each wait reports that', async () => {
+  const replica = new ReplicaProcess(node, {
+    program: fileURLToPath(new URL('./failing-replica.test-support.ts', import.meta.url)),
+    settings,
+    env: { FAILURES: 'CS_ERR_LIBRARY,CS_ERR_TRY_AGAIN,EINVAL' },
+  })
+  const waits = [replica.waitForReport('opened'), replica.waitForStatus('current', ({ primary }) => primary)]
+  for (const error of await Promise.all(waits.map((wait) => wait.catch(String))))
+    match(String(error), /on node 2 has exited.*CS_ERR_LIBRARY.*CS_ERR_TRY_AGAIN.*failed with EINVAL/s)
+})
+
 test.run()

@@ -117,11 +117,18 @@ export class ReplicaProcess {
     }
   }
 
-  /** @param from number of earlier reports to ignore */
+  /**
+   * @param from number of earlier reports to ignore
+   * @throws {Error} the report does not come in time, or the process has exited without it
+   */
   waitForReport(event: string, from = 0): Promise<Report> {
     return waitFor({
       what: `'${event}' from the replica on node ${this.nodeid}`,
-      look: () => this.reports.slice(from).find((report) => report.event === event),
+      look: () => {
+        const report = this.reports.slice(from).find((each) => each.event === event)
+        if (report === undefined && this.#hasClosed) throw this.#exitError()
+        return report
+      },
       seen: () => this.#lastWords(),
     })
   }
@@ -164,8 +171,12 @@ export class ReplicaProcess {
     else waiting?.resolve(message.response)
   }
 
+  #exitError(): Error {
+    return new Error(`The process on node ${this.nodeid} has exited. ${this.#lastWords()}`)
+  }
+
   #failAll(): void {
-    const error = new Error(`The process on node ${this.nodeid} has exited. ${this.#lastWords()}`)
+    const error = this.#exitError()
     for (const { reject } of this.#waiting.values()) reject(error)
     this.#waiting.clear()
   }

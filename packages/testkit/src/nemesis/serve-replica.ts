@@ -28,6 +28,16 @@ export type ReplicaPorts = Pick<ReplicaOptions, 'transport' | 'storage'>
 
 const openPauseMs = 100
 
+/** Codes of a `CorosyncError` that say that the daemon is down, is busy, or has dropped the connection. */
+const transientCodes = new Set([
+  'CS_ERR_LIBRARY',
+  'CS_ERR_TRY_AGAIN',
+  'CS_ERR_TIMEOUT',
+  'CS_ERR_NOT_EXIST',
+  'CS_ERR_BAD_HANDLE',
+  'CLOSED',
+])
+
 const reportedEvents = [
   'primary',
   'no-quorum',
@@ -67,15 +77,18 @@ export async function serveReplica(
   report('opened')
 }
 
-/** Opens a replica. Retries after every error except a `QuorateError`, for example while the daemon is down. */
+/**
+ * Opens a replica, and waits for the daemon if necessary. Any other error ends the process. The parent process decides
+ * how long to wait, and its error then quotes the last `open-failed`.
+ */
 async function untilOpen(open: () => Promise<RegisterReplica>): Promise<RegisterReplica> {
   let lastFailure = ''
   for (;;) {
     try {
       return await open()
     } catch (error) {
-      if (isQuorateError(error)) throw error
-      const { message } = error as Error
+      const { code = '', message } = error as NodeJS.ErrnoException
+      if (!transientCodes.has(code)) throw error
       if (message !== lastFailure) report('open-failed', message)
       lastFailure = message
       await sleep(openPauseMs)
