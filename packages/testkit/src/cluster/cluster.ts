@@ -45,7 +45,8 @@ export interface WaitOptions {
 }
 
 /**
- * A cluster of corosync daemons, each in its own network namespace on this host.
+ * A cluster of corosync daemons, each in its own network namespace on this host. It needs no root where the
+ * system allows user namespaces.
  *
  * Several clusters can run concurrently. When this process exits, even by SIGKILL, the kernel kills the cluster's
  * processes and removes its networks and files.

@@ -42,7 +42,7 @@ export interface ConfOptions {
   /**
    * Whether the daemons have real-time priority; true by default (system.sched_rr in corosync.conf(5)). Corosync is
    * made for one daemon per host. On a small host, several daemons with this priority can leave each other no
-   * CPU time while they form a ring.
+   * CPU time while they form a ring. Without root, the daemons have the normal priority.
    */
   readonly realtime?: boolean
 }

@@ -1,6 +1,10 @@
 // Namespaces for the network, mounts and host name of a node. One process, the holder, keeps them alive. When the test
 // process ends, the holder's stdin closes. The holder then kills all other processes in the namespaces, and exits.
 // After that, the kernel removes the namespaces with their devices and file systems.
+//
+// Without root, the first holder of a cluster also creates a user namespace, in which the caller's user is root. All other
+// processes of the cluster join it, so that the switch may put a device into a node. The caller stays outside, and keeps
+// the host's network. Root gets no user namespace, because that would leave it with one user and no real-time priority.
 
 import {
   type ChildProcess,
@@ -10,15 +14,14 @@ import {
 } from 'node:child_process'
 import { once } from 'node:events'
 import { extname } from 'node:path'
-import { searchPath } from './availability.ts'
+import { needsUserNamespace, newUserNamespace, searchPath } from './availability.ts'
 import { detach, ended, isAlive, output, within } from './wait.ts'
 
 // With rp_filter, the kernel would drop packets that arrive on one device if their response leaves through another.
 // IPv6 is off, because its neighbour discovery would cause traffic that no test asked for.
 const holderScript = `
-  hostname=$1; shift
-  for directory do mount -t tmpfs tmpfs "$directory"; done
-  echo "$hostname" >/proc/sys/kernel/hostname
+  hostname "$1"; shift
+  for directory do mount --no-mtab -t tmpfs tmpfs "$directory"; done
   for scope in all default; do echo 0 >/proc/sys/net/ipv4/conf/$scope/rp_filter; done
   if [ -e /proc/sys/net/ipv6/conf/default ]; then echo 1 >/proc/sys/net/ipv6/conf/default/disable_ipv6; fi
   echo ready
@@ -35,7 +38,7 @@ const holderScript = `
     sleep 0.1
   done`
 
-/** Options of `child_process.spawn`. Processes run as the user of this process. */
+/** Options of `child_process.spawn`. Processes run as the user of this process, who is root within the cluster. */
 export interface ProcessOptions extends Omit<SpawnOptions, 'shell' | 'uid' | 'gid' | 'argv0'> {
   /** Working directory; by default that of this process. */
   readonly cwd?: string
@@ -45,31 +48,29 @@ export interface ProcessOptions extends Omit<SpawnOptions, 'shell' | 'uid' | 'gi
 
 export class Namespace {
   readonly #holder: ChildProcess
+  readonly #hasUserNamespace: boolean
   readonly #programs = new Set<ChildProcess>()
 
-  private constructor(holder: ChildProcess) {
+  private constructor(holder: ChildProcess, hasUserNamespace: boolean) {
     this.#holder = holder
+    this.#hasUserNamespace = hasUserNamespace
   }
 
   /**
-   * Creates the namespaces. Each of `directories` is an empty tmpfs in them.
+   * Creates the first namespaces of a cluster. Each of `directories` is an empty tmpfs in them.
    *
    * @throws {Error} the kernel or a security policy denies it; the message contains the output of the processes
    */
   static async create(hostname: string, directories: readonly string[]): Promise<Namespace> {
-    const unshare = ['--net', '--mount', '--uts', '--propagation', 'private']
-    const sh = ['sh', '-ec', holderScript, 'holder', hostname, ...directories]
-    // The holder has a separate session, so that Ctrl-C reaches only the tests, which then close the cluster.
-    const env = environment()
-    const holder = spawn('unshare', [...unshare, ...sh], { env, detached: true })
-    try {
-      await within(ready(holder), `the namespaces of ${hostname}`)
-    } catch (error) {
-      holder.kill('SIGKILL')
-      throw error
-    }
-    detach(holder)
-    return new Namespace(holder)
+    const hasUserNamespace = needsUserNamespace()
+    const unshare = ['unshare', ...(hasUserNamespace ? newUserNamespace : [])]
+    return new Namespace(await startHolder(unshare, hostname, directories), hasUserNamespace)
+  }
+
+  /** Creates further namespaces, as `create` does. They share this user namespace, and start with a copy of these mounts. */
+  async derive(hostname: string, directories: readonly string[]): Promise<Namespace> {
+    const unshare = this.command(['unshare'], '/')
+    return new Namespace(await startHolder(unshare, hostname, directories), this.#hasUserNamespace)
   }
 
   get pid(): number {
@@ -86,6 +87,7 @@ export class Namespace {
     const enter = Object.entries({ net: 'net', mount: 'mnt', uts: 'uts' }).map(
       ([flag, name]) => `--${flag}=/proc/${this.pid}/ns/${name}`,
     )
+    if (this.#hasUserNamespace) enter.push(`--user=/proc/${this.pid}/ns/user`, '--preserve-credentials')
     // Entering a mount namespace changes to its root directory, so the working directory has to be set again.
     return ['nsenter', ...enter, 'env', `--chdir=${cwd}`, ...command]
   }
@@ -101,16 +103,22 @@ export class Namespace {
   }
 
   /**
-   * Runs `ip` once with many commands.
+   * Runs a command that sets the namespaces up.
    *
-   * @throws {Error} a command fails; the message contains the output of `ip`
+   * @throws {Error} it fails; the message contains its output and its input
    */
-  async ip(commands: readonly string[]): Promise<void> {
-    const child = this.spawn('ip', ['-batch', '-'], { cwd: '/' })
+  async run(command: string, args: readonly string[], input = ''): Promise<void> {
+    const child = this.spawn(command, args, { cwd: '/' })
     const result = output(child)
-    child.stdin?.end(commands.map((command) => `${command}\n`).join(''))
+    // If the command exits without reading its input, its exit code tells why.
+    child.stdin?.on('error', () => undefined).end(input)
     const { code, stderr } = await result
-    if (code !== 0) throw new Error(`ip failed: ${stderr.trim()}\n${commands.join('\n')}`)
+    if (code !== 0) throw new Error(`${command} failed: ${stderr.trim()}\n${input}`)
+  }
+
+  /** Runs `ip` once with many commands. Throws as `run` does. */
+  ip(commands: readonly string[]): Promise<void> {
+    return this.run('ip', ['-batch', '-'], commands.map((command) => `${command}\n`).join(''))
   }
 
   /** Kills every process in the namespaces, and then the holder. */
@@ -129,6 +137,26 @@ export function nodeArguments(program: string): string[] {
 
 function environment(): NodeJS.ProcessEnv {
   return { ...process.env, PATH: searchPath() }
+}
+
+/** @param unshare a command line that runs unshare(1) in the right user namespace */
+async function startHolder(
+  unshare: readonly string[],
+  hostname: string,
+  directories: readonly string[],
+): Promise<ChildProcess> {
+  const [command = '', ...args] = [...unshare, '--net', '--mount', '--uts', '--propagation', 'private']
+  const sh = ['sh', '-ec', holderScript, 'holder', hostname, ...directories]
+  // The holder has a separate session, so that Ctrl-C reaches only the tests, which then close the cluster.
+  const holder = spawn(command, [...args, ...sh], { env: environment(), detached: true })
+  try {
+    await within(ready(holder), `the namespaces of ${hostname}`)
+  } catch (error) {
+    holder.kill('SIGKILL')
+    throw error
+  }
+  detach(holder)
+  return holder
 }
 
 async function ready(holder: ChildProcessWithoutNullStreams): Promise<void> {

@@ -10,6 +10,7 @@ import {
   privateDirectories,
   switchId,
 } from './corosync-files.ts'
+import { addMountPoints } from './mount-points.ts'
 import { Namespace } from './namespace.ts'
 
 export class Network {
@@ -33,20 +34,20 @@ export class Network {
    * @throws {Error} the kernel rejects a step. No namespace is left
    */
   static async create(ids: readonly number[]): Promise<Network> {
-    const outcomes = await Promise.allSettled([
-      Namespace.create('switch', []),
-      ...ids.map((id) => Namespace.create(hostnameOf(id), privateDirectories)),
-    ])
-    const made = outcomes.filter((outcome) => outcome.status === 'fulfilled').map(({ value }) => value)
+    const scratch = '/dev/shm'
+    const hub = await Namespace.create('switch', [scratch])
+    let nodes: Namespace[] = []
     try {
+      await addMountPoints(hub, privateDirectories, scratch)
+      const outcomes = await Promise.allSettled(ids.map((id) => hub.derive(hostnameOf(id), privateDirectories)))
+      nodes = outcomes.filter((outcome) => outcome.status === 'fulfilled').map(({ value }) => value)
       for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason
-      const [hub, ...nodes] = made as [Namespace, ...Namespace[]]
       const network = new Network(hub, new Map(nodes.map((node, place) => [ids[place] as number, node])))
       await hub.ip(switchCommands(network.nodes))
       await Promise.all([...network.nodes].map(([id, node]) => node.ip(nodeCommands(id, ids))))
       return network
     } catch (error) {
-      await Promise.all(made.map((namespace) => namespace.close()))
+      await Promise.all([hub, ...nodes].map((namespace) => namespace.close()))
       throw error
     }
   }

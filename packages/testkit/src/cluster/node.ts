@@ -77,7 +77,7 @@ export class ClusterNode {
     return { ...(await result), timedOut }
   }
 
-  /** Command that opens a shell in the node. Paste it into a root terminal. */
+  /** Command that opens a shell in the node. Run it as the user who has started the cluster. */
   get enterCommand(): string {
     return this.#namespace.command(['sh'], '/').join(' ')
   }
