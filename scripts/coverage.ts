@@ -3,7 +3,7 @@
 
 import { join } from 'node:path'
 import { createCli, main, UsageError } from '@quorate/server/command-line'
-import { installCorosync } from './install-packages.ts'
+import { unpackCorosync } from './unpack-corosync.ts'
 import { root } from './root.ts'
 import { temporaryFolder } from './temporary-folder.ts'
 import { noTests, selectTests } from './test/files.ts'
@@ -24,7 +24,7 @@ const cli = createCli(
   .action(async (patterns) => {
     const files = selectTests({ patterns })
     if (files.length === 0) throw new UsageError(noTests(patterns))
-    installCorosync()
+    await unpackCorosync()
     const recorded = temporaryFolder('coverage')
     process.env['NODE_V8_COVERAGE'] = recorded
     const { failed } = await runTests(files)

@@ -1,4 +1,5 @@
-// Installs Debian's packages: Corosync for the tests that run real daemons, and build tools.
+// Installs Debian's packages on the host. Only the long tests, the benchmarks and the build of our package may do that.
+// All other commands use unpack-corosync.ts.
 //
 // Debian starts a service when it is installed, but a test run must not turn the host into a cluster node. So
 // apt-get runs with SYSTEMD_OFFLINE=1, which makes systemctl ignore "start", and with RUNLEVEL=1, which makes
@@ -48,6 +49,7 @@ const serviceOf: Readonly<Record<string, string>> = {
   corosync: 'corosync',
   'etcd-server': 'etcd',
   'nginx-light': 'nginx',
+  pacemaker: 'pacemaker',
 }
 
 /**
@@ -57,15 +59,14 @@ const serviceOf: Readonly<Record<string, string>> = {
  */
 export function install(names: readonly string[]): void {
   if (process.getuid?.() !== 0) throw new Error(`Install these Debian packages first: ${names.join(', ')}`)
-  console.error(`Installing ${names.join(', ')} with apt-get ...`)
+  console.error(`This command changes the host: it installs ${names.join(', ')} with apt-get.`)
+  const services = names.flatMap((name) => serviceOf[name] ?? []).join(' ')
+  if (services !== '' && existsSync('/run/systemd/system'))
+    console.error(`Debian then starts ${services} at each boot. To prevent that: systemctl disable ${services}`)
   aptGet('update') // If this fails, the old package lists may suffice.
   if (!aptGet('install', '--no-install-recommends', ...names)) {
     throw new Error(`apt-get could not install ${names.join(', ')}. Install them by hand, then try again.`)
   }
-  const services = names.flatMap((name) => serviceOf[name] ?? [])
-  if (!existsSync('/run/systemd/system') || services.length === 0) return
-  const all = services.join(' ')
-  console.error(`Debian starts ${all} at the next boot. Run "systemctl disable ${all}" to prevent that.`)
 }
 
 /**
@@ -107,7 +108,7 @@ export const promtoolPath = '/opt/quorate-peers/promtool'
  */
 export function installPromtool(): void {
   if (existsSync(promtoolPath) || !existsSync('/usr/bin/apt-get') || process.getuid?.() !== 0) return
-  console.error(`Installing ${promtoolPath} ...`)
+  console.error(`This command changes the host: it installs ${promtoolPath}.`)
   aptGet('update') // If this fails, the old package lists may suffice.
   mkdirSync(dirname(promtoolPath), { recursive: true })
   const cwd = mkdtempSync(`${promtoolPath}-`)

@@ -18,7 +18,7 @@ import { locks } from '../test/nemesis/locks/workload.ts'
 import { registers } from '../test/nemesis/registers/workload.ts'
 import { store } from '../test/nemesis/store/workload.ts'
 import type { WorkloadKind } from '../test/nemesis/workload.ts'
-import { installCorosync } from './install-packages.ts'
+import { unpackCorosync } from './unpack-corosync.ts'
 import { explainEvidence, judgeEvidence, keepEvidence } from './nemesis/evidence.ts'
 import { faultParser } from './parse-fault.ts'
 import { temporaryFolder } from './temporary-folder.ts'
@@ -93,7 +93,7 @@ const cli = createCli(
       options.fault === undefined
         ? undefined
         : faultParser<string>(workloads[service].seededFaults)(options.fault)
-    requireCluster(hasBalancer)
+    await requireCluster(hasBalancer)
     const run = {
       service,
       durationMs: minutes * 60_000,
@@ -107,9 +107,9 @@ const cli = createCli(
     await runAndReport(run, keep === true, json === true)
   })
 
-function requireCluster(hasBalancer: boolean): void {
-  installCorosync(...(hasBalancer ? ['nginx-light'] : []))
-  if (hasBalancer && spawnSync('nginx', ['-v']).error) throw new Error('--balancer needs nginx. Install it.')
+async function requireCluster(hasBalancer: boolean): Promise<void> {
+  await unpackCorosync()
+  if (hasBalancer && spawnSync('nginx', ['-v']).error) throw new Error('--balancer needs nginx. On Debian: apt-get install nginx-light')
   const reason = clusterUnavailable()
   if (reason !== null) throw new Error(`The nemesis runs on a cluster of real daemons. ${reason}`)
   // The signal handlers need not stop the cluster. When this process exits, the kernel kills the cluster's processes.

@@ -3,6 +3,7 @@
 import { createCli, main, UsageError } from '@quorate/server/command-line'
 import { buildTools, hostTools, installCorosync, installPromtool } from './install-packages.ts'
 import { noTests, selectTests } from './test/files.ts'
+import { unpackCorosync } from './unpack-corosync.ts'
 import { runTests } from './test/run.ts'
 
 /** Debian packages that the long tests need. A test compares the C headers in `-dev` packages with our prototypes. */
@@ -37,7 +38,8 @@ On GitHub Actions, --all also fails if a test was skipped.`,
     const files = selectTests({ patterns, long })
     if (files.length === 0) throw new UsageError(noTests(patterns))
     if (list) return console.log(files.join('\n'))
-    if (files.some((path) => path.startsWith('test/'))) installCorosync(...(long ? forLongTests : []))
+    if (long && files.some((path) => path.startsWith('test/'))) installCorosync(...forLongTests)
+    await unpackCorosync()
     if (long) installPromtool()
     if (long) process.env['QUORATE_TEST_ALL'] = '1' // Random tests play more runs.
     // Several tests build the Debian package. With the default level, each takes minutes.

@@ -1,4 +1,5 @@
-import { existsSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
+import { explainMissingHeader, findHeader } from '../../../scripts/unpack-corosync.ts'
 import { test } from 'uvu'
 import { equal, instance, is, match, not, throws } from 'uvu/assert'
 import { CorosyncError, statusCode, statuses, unwrap } from './errors.ts'
@@ -58,10 +59,9 @@ test('an unknown status throws CS_ERR_LIBRARY', () => {
   throws(() => unwrap(Number.NaN, 'cpg_join'), /CS_ERR_LIBRARY/)
 })
 
-const header = '/usr/include/corosync/corotypes.h'
-const headerTest = existsSync(header) ? test : test.skip
-if (!existsSync(header))
-  console.log(`The comparison with ${header} is skipped. It needs: apt-get install libcorosync-common-dev.`)
+const header = findHeader('corotypes.h') ?? ''
+const headerTest = header === '' ? test.skip : test
+if (header === '') console.log(explainMissingHeader('corotypes.h'))
 
 headerTest('the statuses are exactly those of corotypes.h', () => {
   const enumeration = /typedef enum \{([^}]*)\} cs_error_t;/.exec(readFileSync(header, 'utf8'))?.[1] ?? ''

@@ -1,19 +1,19 @@
-// Compares the prototypes with Debian's headers. The package does not need the headers, so the tests are skipped
-// without them.
+// Compares the prototypes with Debian's headers. `npm test` unpacks them on a host with apt. Elsewhere, the tests are
+// skipped without them.
 
-import { existsSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
+import { explainMissingHeader, findHeader } from '../../../scripts/unpack-corosync.ts'
 import { test } from 'uvu'
 import { equal, ok } from 'uvu/assert'
 import { libcmap, libcpg, libquorum, libvotequorum } from './libraries.ts'
 import { parsePrototype } from './library.ts'
 
-const folder = '/usr/include/corosync'
 const headers = [
-  { library: libcmap, header: 'cmap.h', debianPackage: 'libcmap-dev' },
-  { library: libcpg, header: 'cpg.h', debianPackage: 'libcpg-dev' },
-  { library: libquorum, header: 'quorum.h', debianPackage: 'libquorum-dev' },
-  { library: libvotequorum, header: 'votequorum.h', debianPackage: 'libvotequorum-dev' },
-]
+  { library: libcmap, header: 'cmap.h' },
+  { library: libcpg, header: 'cpg.h' },
+  { library: libquorum, header: 'quorum.h' },
+  { library: libvotequorum, header: 'votequorum.h' },
+] as const
 
 /** Functions that our tables leave out, with the reasons. */
 const leftOut: Readonly<Record<string, RegExp>> = {
@@ -37,11 +37,10 @@ function declaredFunctions(header: string): string[] {
   return [...words(header).matchAll(/cs_error_t (\w+)\(/g)].map(([, name]) => name ?? '')
 }
 
-for (const { library, header, debianPackage } of headers) {
-  const file = `${folder}/${header}`
-  const headerTest = existsSync(file) ? test : test.skip
-  if (!existsSync(file))
-    console.log(`The comparison with ${file} is skipped. It needs: apt-get install ${debianPackage}.`)
+for (const { library, header } of headers) {
+  const file = findHeader(header) ?? ''
+  const headerTest = file === '' ? test.skip : test
+  if (file === '') console.log(explainMissingHeader(header))
 
   headerTest(`every prototype is in ${header}, word for word`, () => {
     const declarations = words(readFileSync(file, 'utf8'))

@@ -4,6 +4,7 @@ import { CliError, createCli, main, UsageError, wholeNumber } from '@quorate/ser
 import { interruption } from '@quorate/server/internal'
 import { openLog, openMemoryStage, Playground, type Stage, servePlayground } from '@quorate/server/playground'
 import { clusterUnavailable } from '@quorate/testkit'
+import { unpackCorosync } from '../../../scripts/unpack-corosync.ts'
 import { examples, service } from '../src/serve.ts'
 import { openCorosyncStage } from './on-corosync.ts'
 import { runSampleLoad } from './sample-load.ts'
@@ -40,7 +41,7 @@ const cli = createCli(
   'npm start --',
   'Runs a playground until Ctrl-C: three nodes with all services in one process, and a web page to crash them.',
 )
-  .option('--corosync', 'run the nodes on three real Corosync daemons on this host (needs root and Corosync)')
+  .option('--corosync', 'run the nodes on three real Corosync daemons on this host; if Corosync is missing, it is unpacked into node_modules')
   .option('--once', 'print the guided tour instead, and exit')
   .option(
     '--port <n>',
@@ -53,6 +54,7 @@ const cli = createCli(
   )
   .action(async ({ corosync, once, json = false, port = once ? 0 : 8090 }) => {
     if (json && !once) throw new UsageError('--json needs --once.')
+    if (corosync) await unpackCorosync()
     const unavailable = corosync ? clusterUnavailable() : null
     if (unavailable !== null) throw new Error(`Cannot start a Corosync cluster: ${unavailable}`)
     const signal = interruption()

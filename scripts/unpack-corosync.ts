@@ -1,0 +1,154 @@
+// Provides Corosync on a host that has none, without root and without installing anything.
+//
+// apt downloads the packages that an installation would add, and checks their signatures as usual. It keeps its lists in
+// a temporary folder, because those of the host may be missing or old. The packages are then extracted into the project's
+// cache. None of their scripts runs, so the host gets no user and no unit. Processes find the files through their
+// environment.
+
+import { createHash } from 'node:crypto'
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { delimiter, dirname, join } from 'node:path'
+import { root } from './root.ts'
+import { afterDeath, temporaryFolder } from './temporary-folder.ts'
+import { run } from './tools.ts'
+
+const cache = join(root, 'node_modules/.cache/quorate-corosync')
+
+/** An ordinary user's PATH lacks these. */
+const systemDirectories = ['/usr/sbin', '/sbin']
+
+/** Debian package of each binary that a cluster needs, and that a minimal system lacks. */
+const binaryPackages = { corosync: 'corosync', ip: 'iproute2' }
+
+/** Debian package of each C header that a test compares with our bindings. */
+const headerPackages = {
+  'corotypes.h': 'libcorosync-common-dev',
+  'cmap.h': 'libcmap-dev',
+  'cpg.h': 'libcpg-dev',
+  'quorum.h': 'libquorum-dev',
+  'votequorum.h': 'libvotequorum-dev',
+}
+
+export type Header = keyof typeof headerPackages
+
+interface Packages {
+  readonly binaries: readonly string[]
+  /** These come without their dependencies, which only a compiler needs. */
+  readonly headers: readonly string[]
+}
+
+/**
+ * Lets this process's future children run Corosync and read its headers. Downloads what the host lacks, once. Without
+ * apt it downloads nothing, and `clusterUnavailable` of the testkit says what is missing.
+ *
+ * @throws {Error} the packages cannot be downloaded
+ */
+export async function unpackCorosync(): Promise<void> {
+  extendVariable('PATH', systemDirectories)
+  const missing = {
+    binaries: listMissing(binaryPackages, findBinary),
+    headers: listMissing(headerPackages, findHeader),
+  }
+  if (missing.binaries.length + missing.headers.length === 0 || findBinary('apt-get') === undefined) return
+  // A clone may be shared with a container, or survive an upgrade of the system.
+  const key = JSON.stringify([readFileSync('/etc/os-release', 'utf8'), process.arch, missing])
+  const folder = join(cache, createHash('sha256').update(key).digest('hex').slice(0, 12))
+  if (!existsSync(folder)) await extract(await download(missing), folder)
+  addToEnvironment(folder)
+}
+
+/** Returns the path of one of Corosync's C headers, whether it is installed or unpacked. */
+export function findHeader(name: Header): string | undefined {
+  return findFile(['/usr/include', ...readVariable('C_INCLUDE_PATH')], `corosync/${name}`)
+}
+
+/** Returns the line that says why a test of this header is skipped. */
+export function explainMissingHeader(name: Header): string {
+  return `The comparison with ${name} is skipped. It needs: apt-get install ${headerPackages[name]}.`
+}
+
+const findBinary = (name: string): string | undefined => findFile(readVariable('PATH'), name)
+
+function findFile(directories: readonly string[], name: string): string | undefined {
+  return directories.map((directory) => join(directory, name)).find(existsSync)
+}
+
+function listMissing<File extends string>(
+  packages: Readonly<Record<File, string>>,
+  find: (file: File) => string | undefined,
+): string[] {
+  return (Object.keys(packages) as File[]).filter((file) => find(file) === undefined).map((file) => packages[file])
+}
+
+/** Returns the paths of the downloaded packages. */
+async function download({ binaries, headers }: Packages): Promise<string[]> {
+  const names = [...binaries, ...headers].join(' ')
+  console.error(`Unpacking ${names} into node_modules/.cache. This installs nothing on the host ...`)
+  const folder = temporaryFolder('apt')
+  mkdirSync(join(folder, 'lists'))
+  writeFileSync(join(folder, 'apt.conf'), formatAptConf(folder))
+  const aptGet = (...args: string[]) => run('apt-get', ['--config-file=apt.conf', '--yes', '-qq', ...args], folder)
+  // The update also fails if a source that we do not need is unreachable. So its error matters only if a download fails.
+  const updateOutput = await aptGet('update', '--error-on=any').catch(({ message }: Error) => message)
+  try {
+    if (binaries.length > 0) await aptGet('install', '--download-only', '--no-install-recommends', ...binaries)
+    if (headers.length > 0) await aptGet('download', ...headers)
+  } catch (error) {
+    const advice = `Check the network and apt's sources, or install the packages: apt-get install ${names}`
+    throw new Error(`Corosync could not be downloaded.\n${updateOutput}${(error as Error).message}${advice}`)
+  }
+  return readdirSync(folder)
+    .filter((name) => name.endsWith('.deb'))
+    .map((name) => join(folder, name))
+}
+
+/** Returns an apt.conf(5) with which apt writes only into `folder`. The host's hooks would update the host's caches. */
+function formatAptConf(folder: string): string {
+  return `
+Dir::State::Lists "${folder}/lists";
+Dir::State::extended_states "${folder}/extended_states";
+Dir::Cache "${folder}";
+Dir::Cache::Archives "${folder}";
+Dir::Log "${folder}";
+Debug::NoLocking "true";
+Acquire::Languages "none";
+#clear APT::Update;
+#clear APT::Install;
+#clear AptCli::Hooks;
+`
+}
+
+/** Creates `folder` in one step, so that no run finds half of it. */
+async function extract(packages: readonly string[], folder: string): Promise<void> {
+  mkdirSync(dirname(folder), { recursive: true })
+  const unfinished = mkdtempSync(`${folder}-`)
+  afterDeath('rm -rf "$1"', unfinished)
+  for (const path of packages) await run('dpkg-deb', ['--extract', path, unfinished])
+  try {
+    renameSync(unfinished, folder)
+  } catch (error) {
+    // Another run may have been faster.
+    if (!existsSync(folder)) throw error
+  }
+}
+
+function addToEnvironment(folder: string): void {
+  const libraries = ['usr/lib', 'lib']
+    .map((path) => join(folder, path))
+    .filter(existsSync)
+    .flatMap((parent) => readdirSync(parent).map((name) => join(parent, name)))
+    .filter((path) => /-linux-gnu\w*$/.test(path))
+  // knet looks for its plugins, which encrypt and compress, where the loader looks for libraries.
+  const plugins = libraries.map((path) => join(path, 'kronosnet'))
+  extendVariable('LD_LIBRARY_PATH', [...libraries, ...plugins])
+  extendVariable('PATH', ['usr/bin', 'bin', 'usr/sbin', 'sbin'].map((path) => join(folder, path)))
+  extendVariable('C_INCLUDE_PATH', [join(folder, 'usr/include')])
+}
+
+const readVariable = (name: string): string[] => (process.env[name] ?? '').split(delimiter).filter(Boolean)
+
+/** Appends those of `directories` that exist to a search path in the environment. */
+function extendVariable(name: string, directories: readonly string[]): void {
+  const all = new Set([...readVariable(name), ...directories.filter(existsSync)])
+  if (all.size > 0) process.env[name] = [...all].join(delimiter)
+}
