@@ -38,19 +38,62 @@ export function noTests(patterns: readonly string[]): string {
   return `Only long tests match. Run them with: npm run test:all -- ${patterns.join(' ')}`
 }
 
-/**
- * Returns whether a test file starts real Corosync daemons or hosts. Each such test first checks that it can, either in
- * its own file or in one that it imports from `test/`.
- */
+/** Returns whether a file belongs to `npm run check`: types, lint, documentation and the like. */
+export const isCheck = (file: string): boolean => file.startsWith('scripts/checks/')
+
+/** Returns whether a test file plays only a sample of its cases in `npm test`. */
+export const playsSample = (file: string): boolean =>
+  readTestCode(file).has(join(root, 'test/support/sample.ts'))
+
+/** Returns whether a test file starts real Corosync daemons or hosts. Each such test first checks that it can. */
 export function startsDaemons(file: string): boolean {
+  return [...readTestCode(file)].some(
+    ([path, text]) => /\bcluster(Test|Unavailable)\(/.test(text) && !path.endsWith('cluster-test.ts'),
+  )
+}
+
+/** Returns whether a test file needs Corosync's binaries or its headers. */
+export const needsCorosync = (file: string): boolean =>
+  startsDaemons(file) || file.startsWith('packages/corosync-ffi/')
+
+/** A larger batch saves little more, and may leave the other cores idle at the end of a run. */
+const filesPerBatchMax = 24
+
+/** Divides files into batches, each of which shares a process. The files of a batch belong to one package. */
+export function formBatches(files: readonly string[]): string[][] {
+  const batches: string[][] = []
+  const lastByPackage = new Map<string, string[]>()
+  for (const file of files) {
+    const key = needsOwnProcess(file) ? file : file.split('/', 2).join('/')
+    let batch = lastByPackage.get(key)
+    if (batch === undefined || batch.length === filesPerBatchMax) {
+      batch = []
+      batches.push(batch)
+      lastByPackage.set(key, batch)
+    }
+    batch.push(file)
+  }
+  return batches
+}
+
+/** A file that changes or measures its process says so in a comment. Long tests and checks gain nothing by sharing. */
+function needsOwnProcess(file: string): boolean {
+  if (file.endsWith('.long.test.ts') || isCheck(file)) return true
+  return [...readTestCode(file).values()].some((text) => /^\/\/ Needs its own process: /m.test(text))
+}
+
+/** Returns the source of a test file, and of the test code that it imports directly or indirectly, by path. */
+function readTestCode(file: string): Map<string, string> {
+  const sources = new Map<string, string>()
   const paths = new Set([join(root, file)])
   for (const path of paths) {
     const text = readFileSync(path, 'utf8')
-    if (/\bcluster(Test|Unavailable)\(/.test(text) && !path.endsWith('cluster-test.ts')) return true
+    sources.set(path, text)
     for (const [, name = ''] of text.matchAll(/(?:from|import) '(\.[^']*)'$/gm)) {
       const imported = join(dirname(path), name)
-      if (imported.startsWith(join(root, 'test', sep)) && existsSync(imported)) paths.add(imported)
+      const isTestCode = imported.startsWith(join(root, 'test', sep)) || imported.endsWith('.test-support.ts')
+      if (isTestCode && existsSync(imported)) paths.add(imported)
     }
   }
-  return false
+  return sources
 }

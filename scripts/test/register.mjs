@@ -5,7 +5,7 @@ import { isTestFile, testArguments } from './hooks.mjs'
 
 register('./hooks.mjs', import.meta.url)
 
-// Node 24 adds arguments of its own to `process.execArgv`. Tests must not pass them on to the programs that they start.
+// The runner has further arguments. It must not pass them on to the processes that it starts.
 process.execArgv = testArguments
 
 // When the runner dies, the stdin of its test processes closes. Each then sends itself SIGTERM. A test can handle this

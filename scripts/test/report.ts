@@ -1,10 +1,9 @@
 // Prints the results of a test run: a line for each file as it ends, the output of failed files, and the counts.
 //
-// Node's test runner reports whether a file has failed. The number of its tests comes from the summary that uvu prints.
+// The end of its process says whether a file has failed. The number of its tests comes from the summary that uvu prints.
 
-import { relative, resolve } from 'node:path'
 import { stripVTControlCharacters } from 'node:util'
-import { root } from '../root.ts'
+import type { FileResult } from './batch.ts'
 
 /** Numbers of tests. A file that fails although all of its tests passed adds one failed test. */
 export interface Counts {
@@ -13,18 +12,8 @@ export interface Counts {
   readonly skipped: number
 }
 
-interface TestFile {
-  readonly path: string
-  output: string
-  durationMs: number
-  hasTimedOut: boolean
-  counts: Counts
-}
-
-/** Error that Node's test runner reports for a file. */
-interface FileError extends Error {
-  readonly exitCode?: number | null
-  readonly signal?: NodeJS.Signals | null
+interface TestFile extends Pick<FileResult, 'path' | 'output' | 'durationMs'> {
+  readonly counts: Counts
 }
 
 const uvuSummary = /^ {2}Total: +(\d+)\n {2}Passed: +(\d+)\n {2}Skipped: +(\d+)$/m
@@ -34,53 +23,36 @@ const progressMs = 30_000
 const slowestCount = 8
 
 export class Report {
-  readonly #files = new Map<string, TestFile>()
+  readonly #files: TestFile[] = []
   readonly #failures: string[] = []
   readonly #progress: NodeJS.Timeout
-  #ended = 0
 
   constructor(fileCount: number) {
     this.#progress = setInterval(() => {
-      console.log(`...            ${this.#ended} of ${fileCount} files have finished`)
+      console.log(`...            ${this.#files.length} of ${fileCount} files have finished`)
     }, progressMs)
   }
 
-  /** Adds output of a file. */
-  addOutput(name: string, text: string): void {
-    this.#file(name).output += text
-  }
-
-  /** Records that a file has reached its timeout. */
-  timeOut(name: string, signal: NodeJS.Signals): void {
-    this.#file(name).hasTimedOut = true
-    this.addOutput(name, `\nThis file has reached its timeout and gets ${signal}.\n`)
-  }
-
-  /** Records the end of a file. Some of its output may follow. */
-  complete(name: string, passed: boolean, durationMs: number): void {
-    const file = this.#file(name)
-    file.durationMs = durationMs
-    this.#ended += 1
-    console.log(`${passed ? 'ok  ' : 'FAIL'} ${seconds(durationMs)}  ${file.path}`)
-  }
-
-  /** Decides whether a file has passed, by its complete output and the error that Node's test runner reports. */
-  judge(name: string, error?: FileError): void {
-    const file = this.#file(name)
-    const running = [...file.output.matchAll(announcement)].at(-1)?.[1]
-    file.output = file.output.replace(announcement, '')
-    const [total = 0, passed = 0, skipped = 0] = (
-      uvuSummary.exec(stripVTControlCharacters(file.output)) ?? []
-    )
-      .slice(1)
-      .map(Number)
+  /** Decides whether a file has passed, and prints that. */
+  add(result: FileResult): void {
+    const { path, predecessors, durationMs, end, hasTimedOut } = result
+    const running = [...result.output.matchAll(announcement)].at(-1)?.[1]
+    const output = result.output.replace(announcement, '')
+    const summary = uvuSummary.exec(stripVTControlCharacters(output)) ?? []
+    const [total = 0, passed = 0, skipped = 0] = summary.slice(1).map(Number)
     let problem = total + skipped === 0 ? 'ran no tests' : null
-    if (file.hasTimedOut) problem = describeHang(running)
-    else if (error) problem = describe(error) + (running ? ` in ${running}` : '')
-    file.counts = { passed, failed: problem === null ? 0 : Math.max(total - passed, 1), skipped }
+    if (hasTimedOut) problem = describeHang(running)
+    else if (end !== 0) problem = `ended with ${end}${running ? ` in ${running}` : ''}`
+    const failed = problem === null ? 0 : Math.max(total - passed, 1)
+    this.#files.push({ path, output, durationMs, counts: { passed, failed, skipped } })
+    console.log(`${problem === null ? 'ok  ' : 'FAIL'} ${seconds(durationMs)}  ${path}`)
     if (problem === null) return
-    this.fail(`${file.path}: ${problem}`)
-    console.log(`\n${file.path}: ${problem}\n${file.output.trimEnd().replace(/^/gm, '  | ')}\n`)
+    this.fail(`${path}: ${problem}`)
+    console.log(`\n${path}: ${problem}\n${output.trimEnd().replace(/^/gm, '  | ')}\n`)
+    if (predecessors.length > 0)
+      console.log(
+        `If it passes alone, try it after the files that shared its process: npm test -- ${predecessors.join(' ')} ${path}\n`,
+      )
   }
 
   /** Adds a failure to the summary. */
@@ -91,7 +63,7 @@ export class Report {
   /** Prints the slowest files, why tests were skipped, all failures and, as the last line, the counts. */
   summarize(): Counts {
     clearInterval(this.#progress)
-    const files = [...this.#files.values()]
+    const files = this.#files
     const slowest = files.toSorted((a, b) => b.durationMs - a.durationMs).slice(0, slowestCount)
     const reasons = files.flatMap(({ output }) => output.match(/^.* (?:is|are) skipped\. .*$/gm) ?? [])
     const sum = (key: keyof Counts): number => files.reduce((total, { counts }) => total + counts[key], 0)
@@ -107,23 +79,7 @@ export class Report {
     console.log(`${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ''}`)
     return { passed, failed, skipped }
   }
-
-  #file(name: string): TestFile {
-    const path = relative(root, resolve(root, name))
-    const file = this.#files.get(path) ?? {
-      path,
-      output: '',
-      durationMs: 0,
-      hasTimedOut: false,
-      counts: { passed: 0, failed: 0, skipped: 0 },
-    }
-    this.#files.set(path, file)
-    return file
-  }
 }
-
-const describe = ({ message, exitCode, signal }: FileError): string =>
-  (signal ?? exitCode) ? `ended with ${signal ?? exitCode}` : message
 
 function describeHang(running: string | undefined): string {
   if (running === undefined) return 'hangs before its first test'

@@ -11,6 +11,17 @@ test('valid files pass, and skipped tests are counted but do not fail', async ()
   is(run.exitCode, 0)
 })
 
+test('files share a process, but not their changes of the environment', async () => {
+  match(await outputOf(startRun(limitMs, 'changes-environment', 'follows')), /\n3 passed, 0 failed\n$/)
+})
+
+test('a failure names the files before it in its process, and the files after it still run', async () => {
+  const output = await outputOf(startRun(limitMs, 'skipping', 'failing', 'passing'))
+  match(output, /^ok .*skipping\.ts\nFAIL .*failing\.ts\n/m)
+  match(output, /npm test -- \S+skipping\.ts \S+failing\.ts\n/)
+  match(output, /^ok .*passing\.ts$/m)
+})
+
 const faulty: Readonly<Record<string, RegExp>> = {
   failing: /is wrong/,
   'throws-details': /the service is down/,
@@ -22,8 +33,7 @@ const faulty: Readonly<Record<string, RegExp>> = {
   'hidden-run': /test: call run\(\) after the last test/,
   empty: /ran no tests/,
   'no-tests': /ran no tests/,
-  // Checks only the exit code. uvu prints the reason to stderr, and Node's test runner may miss the end of stderr.
-  'exits-early': /exits-early\.ts: ended with 1/,
+  'exits-early': /Exiting early before testing is finished/,
   'passes-but-exits-with-3': /ended with 3/,
   killed: /ended with SIGSEGV/,
   'leaves-daemon': /left running by a test: sleep 300/,

@@ -8,9 +8,7 @@ import { root } from '../root.ts'
 export const limitMs = 120_000
 
 export function startRun(timeoutMs: number, ...names: readonly string[]): ChildProcess {
-  // With this variable, Node.js would consider the run a part of this test file, and skip it.
-  const { NODE_TEST_CONTEXT: _, ...inherited } = process.env
-  const env = { ...inherited, FORCE_COLOR: '1' } // Test files then print colours, as in a terminal.
+  const env = { ...process.env, FORCE_COLOR: '1' } // Test files then print colours, as in a terminal.
   const args = [...process.execArgv, 'scripts/test/fixtures/runner.ts', String(timeoutMs), ...names]
   return spawn(process.execPath, args, { cwd: root, env, stdio: ['ignore', 'pipe', 'inherit'] })
 }

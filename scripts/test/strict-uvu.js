@@ -72,10 +72,17 @@ function strict(suite, name) {
 export const suite = (name, context) => strict(uvu.suite(name, context), name || 'suite')
 export const test = strict(uvu.test, 'test')
 
+/** Returns whether all tests so far have run and passed. uvu sets the exit code after the last one. */
+export const hasPassed = () => process.exitCode === 0 && problems.length === 0 && waiting.size === 0
+
+/** Forgets the suites that have run, so that the process can run another file. */
+export function reset() {
+  globalThis.UVU_QUEUE = [[null]] // One group without a name, as at uvu's start.
+}
+
 process.on('exit', () => {
   for (const name of waiting.values()) problems.push(`${name}: call run() after the last test or hook.`)
   if (problems.length === 0) return
-  // Print to stdout, because Node's test runner may miss the end of stderr.
   console.log(problems.join('\n'))
   process.exitCode = 1
 })

@@ -1,0 +1,85 @@
+// Runs test files that share a process (worker.mjs), and tells their outputs apart.
+
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { fileURLToPath } from 'node:url'
+import { root } from '../root.ts'
+
+const worker = fileURLToPath(new URL('worker.mjs', import.meta.url))
+/** The worker prints this between two files. */
+const separator = '<next-file/>'
+/** Time for a test file to stop what it has started, between SIGTERM and SIGKILL. */
+const killGraceMs = 10_000
+
+export interface FileResult {
+  readonly path: string
+  /** Files that ran before this one in the same process. */
+  readonly predecessors: readonly string[]
+  /** Its stdout and stderr. */
+  readonly output: string
+  readonly durationMs: number
+  /** The exit code or the signal with which its process ended; 0 if the process went on to the next file. */
+  readonly end: number | NodeJS.Signals
+  readonly hasTimedOut: boolean
+}
+
+export interface BatchOptions {
+  /** Timeout of each file. */
+  readonly timeoutMs: number
+  /** Once it has fired, no further process starts. */
+  readonly signal: AbortSignal
+  onResult(result: FileResult): void
+}
+
+/** Runs `files` in their order. If one ends its process, the remaining ones get a new process. */
+export async function runBatch(files: readonly string[], options: BatchOptions): Promise<void> {
+  let finished = 0
+  while (finished < files.length && !options.signal.aborted)
+    finished += await runWorker(files.slice(finished), options)
+}
+
+/** Returns the number of files that have a result, which is at least 1. */
+async function runWorker(files: readonly string[], { timeoutMs, onResult }: BatchOptions): Promise<number> {
+  // One pipe for both streams keeps them in order, so that each line is attributed to the right file.
+  const command = [process.execPath, ...process.execArgv, worker, ...files]
+  const child = spawn('sh', ['-c', 'exec "$@" 2>&1', 'sh', ...command], {
+    cwd: root,
+    stdio: ['pipe', 'pipe', 'inherit'],
+  })
+  let finished = 0
+  let unattributed = ''
+  let startedMs = performance.now()
+  let hasTimedOut = false
+
+  function stop(signal: NodeJS.Signals): void {
+    hasTimedOut = true
+    unattributed += `\nThis file has reached its timeout and gets ${signal}.\n`
+    child.kill(signal)
+    // A process that the file has left behind may keep the pipe open.
+    if (signal === 'SIGKILL') child.stdout.destroy()
+  }
+  const timers = [
+    setTimeout(stop, timeoutMs, 'SIGTERM'),
+    setTimeout(stop, timeoutMs + killGraceMs, 'SIGKILL'),
+  ]
+
+  function finishFile(output: string, end: FileResult['end']): void {
+    const path = files[finished] as string
+    const durationMs = performance.now() - startedMs
+    onResult({ path, predecessors: files.slice(0, finished), output, durationMs, end, hasTimedOut })
+    finished += 1
+    startedMs = performance.now()
+    hasTimedOut = false
+    for (const timer of timers) timer.refresh()
+  }
+
+  child.stdout.setEncoding('utf8').on('data', (text: string) => {
+    const outputs = (unattributed + text).split(separator)
+    unattributed = outputs.pop() as string
+    for (const output of outputs) finishFile(output, 0)
+  })
+  const [code, signal] = await once(child, 'close')
+  finishFile(unattributed, signal ?? code)
+  for (const timer of timers) clearTimeout(timer)
+  return finished
+}

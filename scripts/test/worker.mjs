@@ -1,0 +1,32 @@
+// Runs the test files in its arguments, one after the other. They share the loaded and optimized code, which for most
+// files takes more time than their tests.
+//
+// A file is finished when the event loop is empty, just as if it had the process to itself. So a file that leaves a
+// handle open hangs, and cannot disturb the next. After a failure the process exits, and batch.ts starts another one for
+// the remaining files.
+
+import { resolve } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { hasPassed, reset } from './strict-uvu.js'
+
+const files = process.argv.slice(2)
+const environment = { ...process.env }
+
+function runNextFile() {
+  const path = resolve(files.shift())
+  process.argv = [process.execPath, path]
+  process.exitCode = undefined
+  // If the file throws, the unhandled rejection ends the process.
+  void import(pathToFileURL(path).href)
+}
+
+process.on('beforeExit', () => {
+  if (files.length === 0 || !hasPassed()) return
+  process.stdout.write('<next-file/>')
+  reset()
+  for (const name of Object.keys(process.env)) if (!(name in environment)) delete process.env[name]
+  Object.assign(process.env, environment)
+  setImmediate(runNextFile)
+})
+
+runNextFile()
