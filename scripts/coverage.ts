@@ -3,12 +3,12 @@
 
 import { join } from 'node:path'
 import { createCli, main, UsageError } from '@quorate/server/command-line'
-import { unpackCorosync } from './unpack-corosync.ts'
 import { root } from './root.ts'
 import { temporaryFolder } from './temporary-folder.ts'
 import { noTests, selectTests } from './test/files.ts'
 import { runTests } from './test/run.ts'
 import { run, tool } from './tools.ts'
+import { unpackCorosync } from './unpack-corosync.ts'
 
 const reporters = ['text', 'lcov', 'html'].flatMap((name) => ['--reporter', name])
 const sources = [

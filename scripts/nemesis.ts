@@ -18,10 +18,10 @@ import { locks } from '../test/nemesis/locks/workload.ts'
 import { registers } from '../test/nemesis/registers/workload.ts'
 import { store } from '../test/nemesis/store/workload.ts'
 import type { WorkloadKind } from '../test/nemesis/workload.ts'
-import { unpackCorosync } from './unpack-corosync.ts'
 import { explainEvidence, judgeEvidence, keepEvidence } from './nemesis/evidence.ts'
 import { faultParser } from './parse-fault.ts'
 import { temporaryFolder } from './temporary-folder.ts'
+import { unpackCorosync } from './unpack-corosync.ts'
 
 const workloads = { registers, locks, jobs, store, all }
 
@@ -48,7 +48,7 @@ Exit code 0 means:
              40 minutes, the heap of node 1 grows by less than 0.1 MB a minute after the first 30.
              Compiled code does not count.
 For locks and jobs, it also means that no single fault has ended work on another host.
-Otherwise the exit code is 1, and history and logs are kept. Needs root and Corosync.`
+Otherwise the exit code is 1, and history and logs are kept. Needs Linux, but no root.`
 
 const cli = createCli(
   'npm run nemesis --',
@@ -109,7 +109,8 @@ const cli = createCli(
 
 async function requireCluster(hasBalancer: boolean): Promise<void> {
   await unpackCorosync()
-  if (hasBalancer && spawnSync('nginx', ['-v']).error) throw new Error('--balancer needs nginx. On Debian: apt-get install nginx-light')
+  if (hasBalancer && spawnSync('nginx', ['-v']).error)
+    throw new Error('--balancer needs nginx. On Debian: apt-get install nginx-light')
   const reason = clusterUnavailable()
   if (reason !== null) throw new Error(`The nemesis runs on a cluster of real daemons. ${reason}`)
   // The signal handlers need not stop the cluster. When this process exits, the kernel kills the cluster's processes.

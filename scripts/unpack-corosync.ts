@@ -6,7 +6,15 @@
 // environment.
 
 import { createHash } from 'node:crypto'
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  writeFileSync,
+} from 'node:fs'
 import { delimiter, dirname, join } from 'node:path'
 import { root } from './root.ts'
 import { afterDeath, temporaryFolder } from './temporary-folder.ts'
@@ -17,8 +25,8 @@ const cache = join(root, 'node_modules/.cache/quorate-corosync')
 /** An ordinary user's PATH lacks these. */
 const systemDirectories = ['/usr/sbin', '/sbin']
 
-/** Debian package of each binary that a cluster needs, and that a minimal system lacks. */
-const binaryPackages = { corosync: 'corosync', ip: 'iproute2' }
+/** Debian package of each binary that clusters and their tests need, and that a minimal system lacks. */
+const binaryPackages = { corosync: 'corosync', ip: 'iproute2', curl: 'curl' }
 
 /** Debian package of each C header that a test compares with our bindings. */
 const headerPackages = {
@@ -77,7 +85,9 @@ function listMissing<File extends string>(
   packages: Readonly<Record<File, string>>,
   find: (file: File) => string | undefined,
 ): string[] {
-  return (Object.keys(packages) as File[]).filter((file) => find(file) === undefined).map((file) => packages[file])
+  return (Object.keys(packages) as File[])
+    .filter((file) => find(file) === undefined)
+    .map((file) => packages[file])
 }
 
 /** Returns the paths of the downloaded packages. */
@@ -87,11 +97,13 @@ async function download({ binaries, headers }: Packages): Promise<string[]> {
   const folder = temporaryFolder('apt')
   mkdirSync(join(folder, 'lists'))
   writeFileSync(join(folder, 'apt.conf'), formatAptConf(folder))
-  const aptGet = (...args: string[]) => run('apt-get', ['--config-file=apt.conf', '--yes', '-qq', ...args], folder)
+  const aptGet = (...args: string[]) =>
+    run('apt-get', ['--config-file=apt.conf', '--yes', '-qq', ...args], folder)
   // The update also fails if a source that we do not need is unreachable. So its error matters only if a download fails.
   const updateOutput = await aptGet('update', '--error-on=any').catch(({ message }: Error) => message)
   try {
-    if (binaries.length > 0) await aptGet('install', '--download-only', '--no-install-recommends', ...binaries)
+    if (binaries.length > 0)
+      await aptGet('install', '--download-only', '--no-install-recommends', ...binaries)
     if (headers.length > 0) await aptGet('download', ...headers)
   } catch (error) {
     const advice = `Check the network and apt's sources, or install the packages: apt-get install ${names}`
@@ -141,7 +153,10 @@ function addToEnvironment(folder: string): void {
   // knet looks for its plugins, which encrypt and compress, where the loader looks for libraries.
   const plugins = libraries.map((path) => join(path, 'kronosnet'))
   extendVariable('LD_LIBRARY_PATH', [...libraries, ...plugins])
-  extendVariable('PATH', ['usr/bin', 'bin', 'usr/sbin', 'sbin'].map((path) => join(folder, path)))
+  extendVariable(
+    'PATH',
+    ['usr/bin', 'bin', 'usr/sbin', 'sbin'].map((path) => join(folder, path)),
+  )
   extendVariable('C_INCLUDE_PATH', [join(folder, 'usr/include')])
 }
 

@@ -4,7 +4,7 @@
 import { mkdirSync } from 'node:fs'
 import { CorosyncCluster } from '@quorate/testkit'
 import { equal, is, match, ok } from 'uvu/assert'
-import { clusterTest } from '../support/cluster-test.ts'
+import { clusterTest, needsRoot } from '../support/cluster-test.ts'
 import {
   type CpgProgram,
   failureOf,
@@ -14,7 +14,7 @@ import {
 } from '../support/programs/cpg-client.ts'
 import { Remote } from '../support/remote.ts'
 
-const test = clusterTest('access and errors')
+const test = clusterTest('access and errors', needsRoot)
 
 let cluster: CorosyncCluster
 let root: CpgProgram

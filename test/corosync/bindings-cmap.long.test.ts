@@ -5,11 +5,11 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import type { CmapKey, CmapType, CmapValue } from '@quorate/cmap-config'
 import { CorosyncCluster } from '@quorate/testkit'
 import { equal, is, match, ok } from 'uvu/assert'
-import { clusterTest } from '../support/cluster-test.ts'
+import { clusterTest, needsRoot } from '../support/cluster-test.ts'
 import { type CmapProgram, codeOf, startCmap } from '../support/programs/cmap-client.ts'
 import { failureOf } from '../support/programs/cpg-client.ts'
 
-const test = clusterTest('libcmap')
+const test = clusterTest('libcmap', needsRoot)
 
 let cluster: CorosyncCluster
 let program: CmapProgram

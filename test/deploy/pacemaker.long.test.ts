@@ -10,13 +10,13 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { type ClusterNode, CorosyncCluster, type Output } from '@quorate/testkit'
 import { is, match, not } from 'uvu/assert'
 import { temporaryFolder } from '../../scripts/temporary-folder.ts'
-import { clusterTest } from '../support/cluster-test.ts'
+import { clusterTest, needsRoot } from '../support/cluster-test.ts'
 import { hangLimitMs, waitUntil } from '../support/wait-until.ts'
 
 const pacemakerd = '/usr/sbin/pacemakerd'
 const test = clusterTest(
   'Pacemaker',
-  existsSync(pacemakerd) ? null : 'Install it with: apt install pacemaker pacemaker-cli-utils',
+  existsSync(pacemakerd) ? needsRoot : 'Install it with: apt install pacemaker pacemaker-cli-utils',
 )
 
 const folder = temporaryFolder('pacemaker')

@@ -5,11 +5,11 @@ import { join } from 'node:path'
 import { CorosyncCluster } from '@quorate/testkit'
 import { equal, is, match } from 'uvu/assert'
 import { temporaryFolder } from '../../scripts/temporary-folder.ts'
-import { clusterTest, longTokenMs } from '../support/cluster-test.ts'
+import { clusterTest, longTokenMs, needsRoot } from '../support/cluster-test.ts'
 import { program, ServiceProcess } from '../support/service-process.ts'
 import { waitUntil } from '../support/wait-until.ts'
 
-const test = clusterTest('quorate doctor')
+const test = clusterTest('quorate doctor', needsRoot)
 
 let cluster: CorosyncCluster
 let storage: string

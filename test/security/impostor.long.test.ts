@@ -8,14 +8,16 @@ import { CorosyncCluster } from '@quorate/testkit'
 import { equal, is, match, ok } from 'uvu/assert'
 import { missingPackages } from '../../scripts/install-packages.ts'
 import { temporaryFolder } from '../../scripts/temporary-folder.ts'
-import { clusterTest } from '../support/cluster-test.ts'
+import { clusterTest, needsRoot } from '../support/cluster-test.ts'
 import { buildImpostor, impostorUid, runImpostor } from '../support/impostor.ts'
 import { Remote } from '../support/remote.ts'
 import { waitUntil } from '../support/wait-until.ts'
 
 const test = clusterTest(
   'an impostor of Corosync',
-  missingPackages(['build-essential']).length === 0 ? null : 'It needs the Debian package build-essential',
+  missingPackages(['build-essential']).length === 0
+    ? needsRoot
+    : 'It needs the Debian package build-essential',
 )
 
 /** The services of all exported libraries, so that a new library cannot be forgotten. */

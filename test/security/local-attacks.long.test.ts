@@ -6,7 +6,7 @@ import { equal, is, match, not, ok } from 'uvu/assert'
 import { buildDeb } from '../../scripts/build-deb.ts'
 import { buildTools, hostTools, missingPackages } from '../../scripts/install-packages.ts'
 import { temporaryFolder } from '../../scripts/temporary-folder.ts'
-import { clusterTest } from '../support/cluster-test.ts'
+import { clusterTest, needsRoot } from '../support/cluster-test.ts'
 import { installDebian } from '../support/deploy/debian.ts'
 import { Host, home } from '../support/deploy/host.ts'
 import { buildImpostor, impostorUid, runImpostor } from '../support/impostor.ts'
@@ -15,7 +15,7 @@ import { hangLimitMs, waitUntil } from '../support/wait-until.ts'
 const missing = missingPackages([...buildTools, ...hostTools])
 const test = clusterTest(
   'local attacks',
-  missing.length === 0 ? undefined : `It needs these Debian packages: ${missing.join(', ')}`,
+  missing.length === 0 ? needsRoot : `It needs these Debian packages: ${missing.join(', ')}`,
 )
 
 let cluster: CorosyncCluster

@@ -19,6 +19,9 @@ export function clusterTest(name: string, obstacle: string | null = null): Test 
   return Object.assign(skip, { ...test, only: skip, before: noHook, after: noHook })
 }
 
+/** The obstacle of suites that need several real users, or devices of the host. A user namespace has neither. */
+export const needsRoot: string | null = process.getuid?.() === 0 ? null : 'It needs root.'
+
 /** True in `npm run test:all`. Otherwise, the suites of test/daemons leave out their slow tests. */
 export const isThorough: boolean = process.env['QUORATE_TEST_ALL'] === '1'
 

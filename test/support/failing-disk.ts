@@ -19,6 +19,7 @@ const largeMiB = 128
 
 /** Returns the reason if this host cannot provide a `breakingDisk`, and otherwise `null`. */
 export function breakingUnavailable(): string | null {
+  if (process.getuid?.() !== 0) return 'A failing disk needs root.'
   const needed = 'command -v mkfs.ext4 && command -v chattr && losetup -f'
   const { status } = spawnSync('sh', ['-c', needed], { stdio: 'ignore' })
   return status === 0 ? null : 'A failing disk needs mkfs.ext4, chattr and loop devices.'

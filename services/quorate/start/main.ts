@@ -41,7 +41,10 @@ const cli = createCli(
   'npm start --',
   'Runs a playground until Ctrl-C: three nodes with all services in one process, and a web page to crash them.',
 )
-  .option('--corosync', 'run the nodes on three real Corosync daemons on this host; if Corosync is missing, it is unpacked into node_modules')
+  .option(
+    '--corosync',
+    'run the nodes on three real Corosync daemons on this host; if Corosync is missing, it is unpacked into node_modules',
+  )
   .option('--once', 'print the guided tour instead, and exit')
   .option(
     '--port <n>',

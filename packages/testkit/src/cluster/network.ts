@@ -39,7 +39,9 @@ export class Network {
     let nodes: Namespace[] = []
     try {
       await addMountPoints(hub, privateDirectories, scratch)
-      const outcomes = await Promise.allSettled(ids.map((id) => hub.derive(hostnameOf(id), privateDirectories)))
+      const outcomes = await Promise.allSettled(
+        ids.map((id) => hub.derive(hostnameOf(id), privateDirectories)),
+      )
       nodes = outcomes.filter((outcome) => outcome.status === 'fulfilled').map(({ value }) => value)
       for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason
       const network = new Network(hub, new Map(nodes.map((node, place) => [ids[place] as number, node])))
