@@ -2,9 +2,9 @@
 
 import { createCli, main, UsageError } from '@quorate/server/command-line'
 import { buildTools, hostTools, installCorosync, installPromtool } from './install-packages.ts'
-import { noTests, selectTests } from './test/files.ts'
-import { unpackCorosync } from './unpack-corosync.ts'
+import { isCheck, needsCorosync, noTests, playsSample, selectTests } from './test/files.ts'
 import { runTests } from './test/run.ts'
+import { unpackCorosync } from './unpack-corosync.ts'
 
 /** Debian packages that the long tests need. A test compares the C headers in `-dev` packages with our prototypes. */
 const forLongTests = [
@@ -23,25 +23,47 @@ const forLongTests = [
   'libvotequorum-dev',
 ]
 
-const cli = createCli('npm test --', 'Checks types, lint and documentation, and runs all fast tests.')
-  .argument('[patterns...]', 'only the test files whose path contains one of these')
-  .option('--all', 'also the long tests (*.long.test.ts), as npm run test:all does')
+const cli = createCli(
+  'npm test --',
+  'Runs the fast tests. Slow sweeps and simulations play a sample of their cases.',
+)
+  .argument('[patterns...]', 'only the test files whose path contains one of these, with all their cases')
+  .option(
+    '--rest',
+    'what npm test leaves out: the checks of npm run check, and all cases of the sampled files',
+  )
+  .option('--all', 'everything, with the long tests (*.long.test.ts), as npm run test:all does')
   .option('--list', 'prints the paths of the test files, and runs none')
   .addHelpText(
     'after',
     `
-Tests on real Corosync daemons need root. On Debian, missing packages for these tests are installed first.
+Tests on real Corosync daemons need no root. If Corosync is missing, its packages are unpacked into node_modules.
+Only --all changes the host: as root on Debian, it installs the packages that the long tests need.
 The last line is N passed, N failed. The exit code is 1 if a test failed.
 On GitHub Actions, --all also fails if a test was skipped.`,
   )
-  .action(async (patterns, { all: long = false, list }) => {
-    const files = selectTests({ patterns, long })
+  .action(async (patterns, { all: long = false, rest = false, list }) => {
+    if (rest && (long || patterns.length > 0))
+      throw new UsageError('--rest takes neither --all nor patterns.')
+    const isSample = !long && !rest && patterns.length === 0
+    let files = selectTests({ patterns, long })
+    if (isSample) files = files.filter((file) => !isCheck(file))
+    if (rest) files = files.filter((file) => isCheck(file) || playsSample(file))
     if (files.length === 0) throw new UsageError(noTests(patterns))
     if (list) return console.log(files.join('\n'))
     if (long && files.some((path) => path.startsWith('test/'))) installCorosync(...forLongTests)
-    await unpackCorosync()
     if (long) installPromtool()
-    if (long) process.env['QUORATE_TEST_ALL'] = '1' // Random tests play more runs.
+    if (files.some(needsCorosync))
+      await unpackCorosync().catch((error: Error) => {
+        // Offline, `npm test` runs what it can, and reports the rest as skipped. Continuous integration must not pass so.
+        if (!isSample) throw error
+        console.error(error.message)
+      })
+    process.env['QUORATE_TEST_SAMPLE'] = isSample ? '1' : '0'
+    if (long)
+      process.env['QUORATE_TEST_ALL'] = '1' // Random tests play more runs.
+    // The fast tests download nothing. With this variable, each of their processes would first parse all certificates.
+    else delete process.env['NODE_EXTRA_CA_CERTS']
     // Several tests build the Debian package. With the default level, each takes minutes.
     process.env['DPKG_DEB_COMPRESSOR_LEVEL'] = '0'
     const { failed, skipped } = await runTests(files, long ? { timeoutMs: 3_600_000 } : {})

@@ -26,7 +26,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: npm test
+      - run: .ci/run
 
   # Only development works on macOS, which has no Corosync.
   macos:

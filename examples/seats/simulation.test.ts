@@ -1,11 +1,12 @@
 import { runSimulation } from '@quorate/testkit'
 import { test } from 'uvu'
 import { equal, match, ok } from 'uvu/assert'
+import { unlessSample } from '../../test/support/sample.ts'
 import play from './simulation.ts'
 
 const file = new URL('simulation.ts', import.meta.url)
 
-test('a seed plays the same run, whatever its process has played before', async () => {
+unlessSample(test)('a seed plays the same run, whatever its process has played before', async () => {
   const [first, second, both] = [
     await runSimulation(file, { seed: 1 }),
     await runSimulation(file, { seed: 2 }),

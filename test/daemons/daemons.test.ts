@@ -2,6 +2,7 @@
 // equally long, because all other tests wait for them. The suites share one cluster, because starting one takes seconds.
 // You can also run a single suite: node --import tsx --conditions=@quorate/source test/daemons/worker-end.ts
 
+import './user-namespace.ts'
 import './worker-end.ts'
 import './transport-contract.ts'
 import './replica-faults.ts'

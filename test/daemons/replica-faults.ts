@@ -7,6 +7,7 @@ import type { Outcome, ReplicaProcess } from '@quorate/testkit/nemesis'
 import { equal, is, ok } from 'uvu/assert'
 import { clusterTest, sharedCluster, shortTokenMs } from '../support/cluster-test.ts'
 import { allUpToDate, digests, startReplica } from '../support/replicas.ts'
+import { unlessSample } from '../support/sample.ts'
 import { hangLimitMs, waitUntil } from '../support/wait-until.ts'
 
 const test = clusterTest('replicas on corosync')
@@ -90,14 +91,14 @@ test('a minority in a partition neither writes nor reads, and catches up when th
   await converged(value)
 })
 
-test('a replica survives the restart of a daemon that was killed', async () => {
+unlessSample(test)('a replica survives the restart of a daemon that was killed', async () => {
   await cluster.node(2).daemon.kill()
   const value = await confirmed(1)
   await cluster.node(2).daemon.start()
   await converged(value)
 })
 
-test('a replica survives a normal shutdown and restart of its daemon', async () => {
+unlessSample(test)('a replica survives a normal shutdown and restart of its daemon', async () => {
   const { daemon } = cluster.node(2)
   is((await cluster.node(2).exec('corosync-cfgtool', ['-H', '--force'])).code, 0)
   await waitUntil(() => !daemon.running)

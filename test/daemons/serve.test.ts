@@ -10,6 +10,7 @@ import type { CorosyncCluster } from '@quorate/testkit'
 import { equal, is, ok } from 'uvu/assert'
 import { temporaryFolder } from '../../scripts/temporary-folder.ts'
 import { clusterTest, sharedCluster, shortTokenMs } from '../support/cluster-test.ts'
+import { unlessSample } from '../support/sample.ts'
 import { hangLimitMs, waitUntil } from '../support/wait-until.ts'
 
 const test = clusterTest('quorate serve on daemons')
@@ -107,7 +108,7 @@ test('three services answer only clients with a known token', async () => {
   is((await ask(1, 'POST', '/queries/locks/list')).status, 200)
 })
 
-test('SIGTERM ends a service that still waits for the vote of its node', async () => {
+unlessSample(test)('SIGTERM ends a service that still waits for the vote of its node', async () => {
   const second = cluster.node(1).spawn(process.execPath, [...quorate, 'serve'], {
     stdio: ['ignore', 'pipe', 'inherit'],
   })
@@ -150,7 +151,7 @@ test('locks survive a restart of all nodes', async () => {
   )
 })
 
-test('quorate lock run keeps its lock when the node that it talks to is killed', async () => {
+unlessSample(test)('quorate lock run keeps its lock when the node that it talks to is killed', async () => {
   const script = 'echo runs; cat; exit 5'
   const options = ['--token', token, '--ttl', '30', '--grace', '1']
   const urls = cluster.nodes.flatMap(({ address }) => ['--url', `http://${address}:8090`])
@@ -170,21 +171,24 @@ test('quorate lock run keeps its lock when the node that it talks to is killed',
   equal((await show(2, 'held')).holders, [])
 })
 
-test('the last of three nodes names the missing ones, and goes on when its operator forces it', async () => {
-  await ask(2, 'POST', '/commands/locks/keepAlive', { session: 'ann:later' })
-  log.length = 0
-  await Promise.all([end(2, 'SIGKILL'), cluster.node(2).daemon.kill('SIGKILL')])
-  await waitUntil(() =>
-    log.some((line) => /Nothing can be committed here: nodes 1, 2 are missing/.test(line)),
-  )
-  const order = '{"missing": [1, 2], "voters": [3]}'
-  const options = ['--fail-with-body', '--retry', '10', '--retry-all-errors', '--unix-socket']
-  const { stdout } = await cluster
-    .node(3)
-    .exec('curl', [...options, operatorSocket(3), 'http://operator/commands/admin/force', '--json', order])
-  equal(JSON.parse(stdout).result.voters.nodeids, [3])
-  is((await show(3, 'x')).holders.length, 1)
-})
+unlessSample(test)(
+  'the last of three nodes names the missing ones, and goes on when its operator forces it',
+  async () => {
+    await ask(2, 'POST', '/commands/locks/keepAlive', { session: 'ann:later' })
+    log.length = 0
+    await Promise.all([end(2, 'SIGKILL'), cluster.node(2).daemon.kill('SIGKILL')])
+    await waitUntil(() =>
+      log.some((line) => /Nothing can be committed here: nodes 1, 2 are missing/.test(line)),
+    )
+    const order = '{"missing": [1, 2], "voters": [3]}'
+    const options = ['--fail-with-body', '--retry', '10', '--retry-all-errors', '--unix-socket']
+    const { stdout } = await cluster
+      .node(3)
+      .exec('curl', [...options, operatorSocket(3), 'http://operator/commands/admin/force', '--json', order])
+    equal(JSON.parse(stdout).result.voters.nodeids, [3])
+    is((await show(3, 'x')).holders.length, 1)
+  },
+)
 
 test.after(async () => {
   for (const child of services.values()) child.kill('SIGKILL')

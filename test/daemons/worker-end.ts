@@ -5,6 +5,7 @@ import { equal } from 'uvu/assert'
 import { clusterTest, longTokenMs, sharedCluster } from '../support/cluster-test.ts'
 import { type CpgProgram, startCpg } from '../support/programs/cpg-client.ts'
 import { Remote } from '../support/remote.ts'
+import { unlessSample } from '../support/sample.ts'
 import { waitUntil } from '../support/wait-until.ts'
 
 const test = clusterTest('a worker thread that ends')
@@ -20,7 +21,7 @@ const ways = [
 ]
 
 for (const { way, ended } of ways) {
-  test(`a worker that ends by ${way} leaves its groups, and its process goes on`, async () => {
+  unlessSample(test)(`a worker that ends by ${way} leaves its groups, and its process goes on`, async () => {
     cluster ??= await sharedCluster(longTokenMs)
     owner ??= await Remote.start(cluster.node(1), 'worker-owner')
     equal(await owner.call('end', way), ended)

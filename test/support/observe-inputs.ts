@@ -1,3 +1,5 @@
+// Needs its own process: it wraps a method of `Dispatcher` for good.
+
 import { Dispatcher } from '@quorate/server/internal'
 
 /** Reports the JSON input of each call that a node in this process receives. Fastify does not see those on a WebSocket. */

@@ -8,12 +8,13 @@ import { fileURLToPath } from 'node:url'
 import { isDeepStrictEqual } from 'node:util'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
+import { isSample } from '../../../test/support/sample.ts'
 import { openStorage } from './open-storage.ts'
 import { allOf, testFolder } from './storage.test-support.ts'
 import { lastWithRecord, Twin } from './workload.test-support.ts'
 
 const test = suite('a process that is killed')
-const kills = Number(process.env['QUORATE_STORAGE_KILLS'] ?? 4)
+const kills = Number(process.env['QUORATE_STORAGE_KILLS'] ?? (isSample ? 1 : 4))
 const killsPerDirectory = 8
 const writer = fileURLToPath(new URL('writer.test-support.ts', import.meta.url))
 

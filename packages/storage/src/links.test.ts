@@ -87,7 +87,9 @@ test('a link that replaces the socket of the lock makes no file writable', async
   is(statSync(file).mode & 0o777, 0o600)
 })
 
-const asRoot = process.getuid?.() === 0 ? test : test.skip
+const isRoot = process.getuid?.() === 0
+if (!isRoot) console.log('The tests that run as another user are skipped. They need root.')
+const asRoot = isRoot ? test : test.skip
 
 asRoot('root restores nothing below a folder of another user', async ({ folder: { path } }) => {
   mkdirSync(path)

@@ -246,10 +246,11 @@ test('the lock works even if the path is too long for a Unix socket', async ({ f
   await storage.close()
 })
 
-const unshare = ['--net', '--pid', '--fork', '--mount-proc', '--kill-child', process.execPath]
+const asRoot = process.getuid?.() === 0 ? [] : ['--user', '--map-root-user']
+const unshare = [...asRoot, '--net', '--pid', '--fork', '--mount-proc', '--kill-child', process.execPath]
 const canUnshare = spawnSync('unshare', [...unshare, '-e', '0'], { stdio: 'ignore' }).status === 0
 
-if (!canUnshare) console.log('The test with two containers is skipped. It needs root and namespaces.')
+if (!canUnshare) console.log('The test with two containers is skipped. This system forbids namespaces.')
 const containerTest = canUnshare ? test : test.skip
 
 containerTest(

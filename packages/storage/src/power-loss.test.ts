@@ -9,6 +9,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type { Entry } from '@quorate/core/ports'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
+import { isSample } from '../../../test/support/sample.ts'
 import { openStorage } from './open-storage.ts'
 import {
   afterPowerLoss,
@@ -28,7 +29,7 @@ import { lastWithRecord, randomOf, Twin, Workload } from './workload.test-suppor
 const test = suite('a power loss')
 // A life is one run of a process. Its changes to the disk are recorded, so that the test can simulate power losses at
 // several moments of the same life. The next life continues after the last of these losses.
-const lossesPerLife = 10
+const lossesPerLife = isSample ? 3 : 10
 const livesPerDirectory = process.env['QUORATE_TEST_ALL'] === '1' ? 10 : 2
 const losses = Number(process.env['QUORATE_STORAGE_LOSSES'] ?? lossesPerLife * livesPerDirectory)
 const writesPerLife = 60

@@ -14,13 +14,16 @@ import type { Outcome } from './small-disk.test-support.ts'
 import { contentOf, entries, entry, owner, record, testFolder, written } from './storage.test-support.ts'
 
 const test = suite('a small disk')
+const isRoot = process.getuid?.() === 0
+const mountNamespace = [...(isRoot ? [] : ['--user', '--map-root-user']), '--mount']
+
 const program = fileURLToPath(new URL('small-disk.test-support.ts', import.meta.url))
 
 /** Runs the test program in a mount namespace, so that its mounts disappear with it. */
 function onSmallDisk(kind: 'tmpfs' | 'ext4'): Outcome {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-storage-small-'))
   const command = [
-    '--mount',
+    ...mountNamespace,
     '--propagation',
     'private',
     process.execPath,
@@ -40,8 +43,10 @@ function onSmallDisk(kind: 'tmpfs' | 'ext4'): Outcome {
 
 for (const kind of ['tmpfs', 'ext4'] as const) {
   const name = `writes to a full ${kind} fail, and confirmed writes are kept`
-  if (process.getuid?.() !== 0 || !hasPrograms(kind)) {
-    console.log(`"${name}" is skipped. It needs root, and for ext4 also mkfs.ext4 and loop devices.`)
+  if (!canMount(kind)) {
+    console.log(
+      `"${name}" is skipped. It needs namespaces, and for ext4 also root, mkfs.ext4 and loop devices.`,
+    )
     test.skip(name)
     continue
   }
@@ -57,9 +62,10 @@ for (const kind of ['tmpfs', 'ext4'] as const) {
   })
 }
 
-function hasPrograms(kind: 'tmpfs' | 'ext4'): boolean {
-  const needed = kind === 'ext4' ? 'command -v mkfs.ext4 && losetup -f' : 'command -v unshare'
-  return spawnSync('sh', ['-c', needed], { stdio: 'ignore' }).status === 0
+function canMount(kind: 'tmpfs' | 'ext4'): boolean {
+  if (kind === 'ext4' && !isRoot) return false
+  const needed = kind === 'ext4' ? 'command -v mkfs.ext4 && losetup -f' : 'command -v mount'
+  return spawnSync('unshare', [...mountNamespace, 'sh', '-c', needed], { stdio: 'ignore' }).status === 0
 }
 
 test('a write beyond diskBytesMax fails, and confirmed writes are kept', async () => {

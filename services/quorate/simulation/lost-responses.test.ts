@@ -1,8 +1,10 @@
 // Takes every command of every client, loses its response, and rejects its retry. The caller must never hear `unapplied`.
+// Needs its own process: a real timer of an earlier test must not fire on virtual time.
 
 import { strict as assert } from 'node:assert'
 import { type ClientOptions, connect, JobClient, LockClient, StoreClient } from '@quorate/client'
 import { test } from 'uvu'
+import { sampleOf } from '../../../test/support/sample.ts'
 import { playScene, type Scene } from './scene.ts'
 import type { Simulated } from './service.ts'
 
@@ -119,7 +121,7 @@ async function loseAndReject(scene: Scene, name: string, command: NonNullable<Ca
   return outcome.finally(() => scene.act(() => clients.locks.close(AbortSignal.abort())).catch(() => {}))
 }
 
-for (const [client, methods] of Object.entries(cases))
+for (const [client, methods] of sampleOf(Object.entries(cases), 1))
   test(`each command of ${client} is in doubt after a lost response and a rejected retry`, () =>
     playScene({}, async (scene) => {
       for (const [method, command] of Object.entries<Case>(methods)) {

@@ -1,6 +1,22 @@
+// Needs its own process: a real timer of an earlier test must not fire on virtual time.
+
 import { test } from 'uvu'
+import { unreachable } from 'uvu/assert'
+import { isSample } from '../../../test/support/sample.ts'
 import { scenarios } from './scenarios.ts'
 
-for (const [name, play] of Object.entries(scenarios)) test(name, play)
+/** One scenario for each guarantee about data or access. */
+const sample = [
+  'a command whose response is lost is applied once',
+  'a command that may have been applied never gets a new number',
+  'a live value drops its rows when its user loses access',
+  'the roles of the running version count, also on a node with a newer build',
+  "a lock's lease counts from the request of its renewal, and not from the late response",
+  'a late copy of an abandoned acquire never takes the lock',
+  'a job starts again only when its unreachable handler has stopped',
+]
+
+for (const name of isSample ? sample : Object.keys(scenarios))
+  test(name, scenarios[name] ?? (() => unreachable('No scenario has this name.')))
 
 test.run()

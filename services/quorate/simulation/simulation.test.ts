@@ -3,11 +3,12 @@
 import { runSimulation } from '@quorate/testkit'
 import { test } from 'uvu'
 import { ok } from 'uvu/assert'
+import { isSample } from '../../../test/support/sample.ts'
 
 const file = new URL('simulation.ts', import.meta.url)
 
 test('the clients of all services keep their promises under simulated faults', async () => {
-  const { events } = await runSimulation(file, { seed: 1, seeds: 8 })
+  const { events } = await runSimulation(file, { seed: 1, seeds: isSample ? 1 : 8 })
   ok(events['lock held'] && events['run succeeded'], `${Object.keys(events)}`)
 })
 

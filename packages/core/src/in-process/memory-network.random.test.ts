@@ -4,6 +4,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
+import { isSample } from '../../../../test/support/sample.ts'
 import { logViolations } from '../contracts/transport-checks.ts'
 import { describeEvent, memberKey } from '../contracts/transport-log.ts'
 import type { Channel, TransportEvent } from '../ports/transport.ts'
@@ -11,7 +12,8 @@ import { choiceFrom } from '../seeded-random.test-support.ts'
 import { type LoggedMember, loggedMember, manualNetwork } from './manual-network.test-support.ts'
 import type { MemoryNetwork } from './memory-network.ts'
 
-const runs = process.env['QUORATE_TEST_ALL'] === '1' ? 3000 : 600
+const allRuns = process.env['QUORATE_TEST_ALL'] === '1' ? 3000 : 600
+const runs = isSample ? 150 : allRuns
 const operationsPerRun = 60
 const seedAlone = process.env['QUORATE_SEED']
 

@@ -3,6 +3,7 @@
 
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
+import { isSample } from '../../../../test/support/sample.ts'
 import { digestOf } from '../digest.ts'
 import { Rejection } from '../errors.ts'
 import type { EntryBody } from '../model/entry.ts'
@@ -22,7 +23,8 @@ import { Pacer } from './pacer.ts'
 import { ReplicatedState } from './replicated-state.ts'
 import type { CommandOutcome } from './responses.ts'
 
-const runs = globalThis.process.env['QUORATE_TEST_ALL'] === '1' ? 500 : 100
+const allRuns = globalThis.process.env['QUORATE_TEST_ALL'] === '1' ? 500 : 100
+const runs = isSample ? 10 : allRuns
 const entriesPerRun = 40
 const sessionTimeoutMs = 60
 const seedAlone = globalThis.process.env['QUORATE_SEED']

@@ -2,6 +2,7 @@
 
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
+import { isSample } from '../../../../test/support/sample.ts'
 import { encodeMessage } from '../wire/message-bytes.ts'
 import { Engine } from './engine.ts'
 import { Ensemble } from './ensemble.test-support.ts'
@@ -11,7 +12,7 @@ import { Random } from './random.ts'
 import type { EngineOptions } from './state.ts'
 
 const test = suite('determinism')
-const seeds = 40
+const seeds = isSample ? 8 : 40
 const steps = 150
 
 /** The options, inputs and outputs of one engine. */
@@ -96,8 +97,8 @@ test(`replaying ${seeds} random runs gives the same outputs`, () => {
       adoptions += recording.steps.filter(({ outputs }) => outputs.includes('"adopted"')).length
     }
   }
-  assert.ok(inputs > 50_000, `only ${inputs} inputs`)
-  assert.ok(adoptions > 1000, `only ${adoptions} adoptions`)
+  assert.ok(inputs > 1250 * seeds, `only ${inputs} inputs`)
+  assert.ok(adoptions > 25 * seeds, `only ${adoptions} adoptions`)
 })
 
 test.run()

@@ -4,6 +4,7 @@
 import { setImmediate as turn } from 'node:timers/promises'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
+import { isSample } from '../../../../test/support/sample.ts'
 import { MemoryNetwork } from '../in-process/memory-network.ts'
 import { type Incarnation, type Member, sameMember } from '../model/identity.ts'
 import type { Channel, Transport, TransportEvent } from '../ports/transport.ts'
@@ -23,7 +24,8 @@ import { openReplica } from './open-replica.ts'
 import { Outbox } from './outbox.ts'
 
 const test = suite('event loop')
-const seeds = process.env['QUORATE_TEST_ALL'] === '1' ? 50 : 3
+const allSeeds = process.env['QUORATE_TEST_ALL'] === '1' ? 50 : 3
+const seeds = isSample ? 1 : allSeeds
 const commandsPerRun = 100
 
 /** Voters on nodes 1 to 3. Other members may join on any of the nodes 1 to 4. */

@@ -97,7 +97,7 @@ interface Holder {
 
 /** Starts a process that opens a voting replica. These processes share the system's vote lock, but no network. */
 function open(groupName: string): Holder {
-  const args = ['--import', 'tsx', '--conditions=@quorate/source', program, groupName]
+  const args = [...process.execArgv, program, groupName]
   const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] })
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]()
   return { child, line: async () => String((await lines.next()).value) }

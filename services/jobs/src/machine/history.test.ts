@@ -3,6 +3,7 @@
 import { outputSizeMax } from '@quorate/client/shared'
 import { suite } from 'uvu'
 import { equal, is } from 'uvu/assert'
+import { unlessSample } from '../../../../test/support/sample.ts'
 import { forgetExcess } from './history.ts'
 import { Jobs } from './stage.test-support.ts'
 import { type Draft, initialState, type Run, saveRun } from './state.ts'
@@ -90,20 +91,23 @@ test('the output of a run grows, and is deleted with the run', () => {
   equal([jobs.stage.state.outputs.size, jobs.stage.state.outputSize], [0, 0])
 })
 
-test('only the end of a long output is kept, and `output.start` says where that end begins', () => {
-  const jobs = running()
-  let all = ''
-  for (let line = 0; line < 2_000; line++) {
-    const text = `${line} ${'x'.repeat(line % 100)}\n`
-    write(jobs, 1, text)
-    all += text
-  }
-  const { start, end } = jobs.get(1).output
-  is(end, all.length)
-  is(end - start, outputSizeMax)
-  is(jobs.output(1), all.slice(start))
-  is(jobs.stage.state.outputSize, outputSizeMax)
-})
+unlessSample(test)(
+  'only the end of a long output is kept, and `output.start` says where that end begins',
+  () => {
+    const jobs = running()
+    let all = ''
+    for (let line = 0; line < 2_000; line++) {
+      const text = `${line} ${'x'.repeat(line % 100)}\n`
+      write(jobs, 1, text)
+      all += text
+    }
+    const { start, end } = jobs.get(1).output
+    is(end, all.length)
+    is(end - start, outputSizeMax)
+    is(jobs.output(1), all.slice(start))
+    is(jobs.stage.state.outputSize, outputSizeMax)
+  },
+)
 
 test('a short text after a long one drops only as many characters as it adds', () => {
   const jobs = running()
@@ -131,7 +135,7 @@ test('a node that has lost a run cannot write into its output', () => {
   is(jobs.output(1), '')
 })
 
-test('the output of the oldest runs is dropped when all outputs together are too large', () => {
+unlessSample(test)('the output of the oldest runs is dropped when all outputs together are too large', () => {
   const jobs = new Jobs()
   const text = 'x'.repeat(outputSizeMax)
   for (let run = 1; run <= 1_025; run++) {

@@ -4,13 +4,14 @@ import { Rejection } from '@quorate/core'
 import { Random } from '@quorate/testkit/simulation'
 import { suite } from 'uvu'
 import { equal, ok } from 'uvu/assert'
+import { isSample } from '../../../../test/support/sample.ts'
 import { assertInvariants } from './invariants.test-support.ts'
 import { ask, exclusive, permits, type Stage, shared, stageOf } from './stage.test-support.ts'
 import type { Want } from './state.ts'
 
 const test = suite('invariants of locks')
 
-const runs = Number(process.env['QUORATE_LOCK_RUNS'] ?? 30)
+const runs = isSample ? 5 : Number(process.env['QUORATE_LOCK_RUNS'] ?? 30)
 const steps = 120
 const sessions = ['a', 'b', 'c', 'd', 'e']
 const names = ['w', 'x', 'y']

@@ -1,10 +1,16 @@
-import { setTimeout as sleep } from 'node:timers/promises'
+// Needs its own process: a real timer of an earlier test must not fire on virtual time.
+
+import { ServiceCluster } from '@quorate/testkit/simulation'
+import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
+import type { LockNode } from './define.ts'
 import { type HeldLock, lockHolder } from './hold-lock.ts'
 import { type Context, nodesSuite } from './service.test-support.ts'
+import { lockService } from './service.ts'
 
 const test = nodesSuite('hold-lock')
+const virtual = suite('hold-lock on virtual time')
 
 /** Lifetime of sessions that are meant to expire. */
 const ttlMs = 2_000
@@ -14,9 +20,17 @@ const never = new AbortController().signal
 const hold = ({ nodes }: Context, nodeid: number, lock: string, signal = never): Promise<HeldLock> =>
   lockHolder(nodes.node(nodeid).replica, 300_000)(lock, `test on node ${nodeid}`, signal)
 
-/** Holds a lock on node 1, with a session that needs renewals during the test. */
-const holdBriefly = ({ nodes }: Context, lock: string): Promise<HeldLock> =>
-  lockHolder(nodes.node(1).replica, 8_000)(lock, 'test on node 1', never)
+/** Holds a lock with a session that needs renewals during the test. */
+const holdBriefly = (replica: LockNode['replica'], lock: string): Promise<HeldLock> =>
+  lockHolder(replica, 8_000)(lock, 'test', never)
+
+/** Adds a test that waits for TTLs. It has its own nodes, on virtual time. */
+function testOnVirtualTime(
+  name: string,
+  play: (cluster: ServiceCluster<typeof lockService.machine>) => Promise<void>,
+): void {
+  virtual(name, () => ServiceCluster.run(lockService, {}, play))
+}
 
 test('a released lock goes to the next node, with a higher token', async (context) => {
   const first = await hold(context, 1, 'a')
@@ -30,10 +44,9 @@ test('a released lock goes to the next node, with a higher token', async (contex
   release()
 })
 
-test('a lock is renewed while it is held', async (context) => {
-  const { signal, expiresAtNs, release } = await holdBriefly(context, 'b')
-  const end = expiresAtNs()
-  await waitUntil(() => process.hrtime.bigint() >= end)
+testOnVirtualTime('a lock is renewed while it is held', async (cluster) => {
+  const { signal, release } = await holdBriefly(cluster.service(1).replica, 'b')
+  await cluster.clock.advance(60_000)
   is(signal.aborted, false)
   release()
 })
@@ -115,21 +128,17 @@ test('the jobs of a drained node still get their locks', async (context) => {
   await context.nodes.replica(1).resume()
 })
 
-test('a node that is cut off loses its lock before another node gets it', async (context) => {
-  const { network } = context.nodes
-  const held = await holdBriefly(context, 'e')
-  const next = hold(context, 2, 'e')
-  network.partition([[1], [2, 3]])
-  const { release } = await next
+testOnVirtualTime('a node that is cut off loses its lock before another node gets it', async (cluster) => {
+  const held = await holdBriefly(cluster.service(1).replica, 'e')
+  const next = holdBriefly(cluster.service(2).replica, 'e')
+  cluster.network.partition([[1], [2, 3]])
+  await next
   ok(held.expiresAtNs() < process.hrtime.bigint())
-  // All nodes share this process. If it is busy, the signal fires late.
-  await waitUntil(() => held.signal.aborted)
-  release()
-  network.heal()
+  ok(held.signal.aborted)
 })
 
-test('a lock survives failed renewals, and slow ones', async ({ nodes }) => {
-  const { replica } = nodes.node(1)
+testOnVirtualTime('a lock survives failed renewals, and slow ones', async (cluster) => {
+  const { replica } = cluster.service(1)
   const { openSession, closeSession, acquire } = replica.submit
   const survives = async (lock: string, disturb: (count: number) => unknown, count = 0): Promise<boolean> => {
     const keepAlive = async (sessions: readonly string[]) => {
@@ -145,15 +154,16 @@ test('a lock survives failed renewals, and slow ones', async ({ nodes }) => {
       subscribe: () => () => {},
     }
     const { signal, release } = await lockHolder(disturbed as never, 15_000)(lock, 'test', never)
-    await waitUntil(() => count >= 3 || signal.aborted)
+    await cluster.until('the third renewal', () => count >= 3 || signal.aborted)
     const isHeld = !signal.aborted
     release()
     return isHeld
   }
   // The holder may use its session for 10 s after it has sent a renewal.
   const failing = survives('k', (count) => count < 3 && Promise.reject(new Error('overloaded')))
-  const slow = survives('l', (count) => count < 3 && sleep(3_200))
+  const slow = survives('l', (count) => count < 3 && cluster.clock.advance(3_200))
   equal(await Promise.all([failing, slow]), [true, true])
 })
 
+virtual.run()
 test.run()

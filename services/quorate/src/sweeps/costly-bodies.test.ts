@@ -9,6 +9,7 @@ import { plainJson, typedJson } from '@quorate/client/base'
 import { suite } from 'uvu'
 import { is, match, ok } from 'uvu/assert'
 import { type Route, readRoutes, type Schema } from '../../../../test/support/openapi.ts'
+import { sampleOf, unlessSample } from '../../../../test/support/sample.ts'
 import { token } from '../program.test-support.ts'
 
 const heapMiB = 160
@@ -30,6 +31,7 @@ test.before(async () => {
     ({ schema, isBodyText }) => schema.properties?.['body'] && !isBodyText,
   )
   ok(routes.length > 40)
+  routes = sampleOf(routes, 6)
 })
 test.after(async () => {
   child.kill()
@@ -109,7 +111,7 @@ test("etcd's gateway rejects such JSON even in a field that it ignores", async (
     await expectRejection({ method: 'POST', template: '/v3/kv/txn' }, `{"other":${body}}`)
 })
 
-test('the largest valid requests are accepted, also with JSON in their values', async () => {
+unlessSample(test)('the largest valid requests are accepted, also with JSON in their values', async () => {
   const put = async (name: string, input: object): Promise<void> =>
     is(
       (await send({ method: 'POST', template: `/commands/store/${name}` }, JSON.stringify(input))).status,

@@ -7,6 +7,7 @@ import { store } from '@quorate/store'
 import { MachineStage } from '@quorate/testkit'
 import { test } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
+import { sampleOf, unlessSample } from '../../../../test/support/sample.ts'
 
 const stateBytesMax = 4 * 1024 * 1024
 const parts = { locks, store, jobs }
@@ -134,7 +135,7 @@ const listTables = ({ state }: Stage) =>
   )
 
 for (const [part, ofPart] of Object.entries(steps))
-  for (const [name, step] of Object.entries(ofPart))
+  for (const [name, step] of sampleOf(Object.entries(ofPart), 1))
     test(`${part}: a client's ${name} stop at its default share, which counts what the group counts`, () => {
       const stage = openStage()
       const before = stage.memory.bytes
@@ -150,7 +151,7 @@ for (const [part, ofPart] of Object.entries(steps))
       ok(charged > 0.98 * bytes && charged < excessMax * bytes, `${charged} are charged for ${bytes}`)
     })
 
-test('the cases fill each table that a client can fill', () => {
+unlessSample(test)('the cases fill each table that a client can fill', () => {
   const others = listTables(openStage()).filter(({ name }) => !filledTables.has(name))
   equal(
     others.map(({ name }) => name),

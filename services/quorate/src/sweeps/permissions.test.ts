@@ -8,6 +8,7 @@ import { suite } from 'uvu'
 import { equal, ok } from 'uvu/assert'
 import { fieldsOf, type Parts, type Route, readRoutes, sampleOf } from '../../../../test/support/openapi.ts'
 import { isOperation, RawSocket } from '../../../../test/support/raw-socket.ts'
+import { sampleOf } from '../../../../test/support/sample.ts'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { Neighbours, names, prefixesOf, secret } from './neighbours.test-support.ts'
 import { begin } from './send.test-support.ts'
@@ -130,8 +131,9 @@ async function plantOwn(): Promise<void> {
 /** Calls `act` for each route. It must leave the foreign state alone, and no answer may contain the secret. */
 async function sweep(act: (route: Route, fault: (problem: string) => void) => Promise<void>): Promise<void> {
   const faults: string[] = []
-  const calls = routes.filter(isOperation).map((route) => ({ ...route, method: webSocketMethod }))
-  for (const route of [...routes, ...calls]) {
+  const swept = sampleOf(routes, 25)
+  const calls = swept.filter(isOperation).map((route) => ({ ...route, method: webSocketMethod }))
+  for (const route of [...swept, ...calls]) {
     // The node closes a connection that is idle for long.
     if (route === calls[0]) socket = await RawSocket.open(group.nodes.url(1))
     await plantOwn()
@@ -144,7 +146,7 @@ async function sweep(act: (route: Route, fault: (problem: string) => void) => Pr
   for (const { title, text } of responses)
     if (text.includes(secret)) faults.push(`${title} shows ${text.match(`.{0,60}${secret}.{0,20}`)}`)
   equal(faults, [])
-  ok(responses.length > routes.length)
+  ok(responses.length > swept.length)
 }
 
 /** Makes foreign news, and waits until each open stream has sent something after it, at least a heartbeat. */

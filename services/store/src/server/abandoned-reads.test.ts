@@ -28,6 +28,7 @@ test.before(() => {
     return yielding.call(this, endless())
   })
 })
+test.after(() => mock.restoreAll())
 test.after(() => group.close())
 
 /** Starts a read, and returns the function that disconnects. */

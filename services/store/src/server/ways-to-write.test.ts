@@ -1,6 +1,7 @@
 // A key can be written with an operation (over HTTP or a WebSocket), with `/keys`, with gRPC and with etcd's gateway. All
 // these ways must have the same roles, limits and audit. The sweep takes its calls from the OpenAPI document and from
 // etcd's protocol, and learns from the log which of them write.
+// Needs its own process: it wraps a method of `CommandWindow` for good.
 
 import { MemoryNetwork } from '@quorate/core'
 import { type OpenNode, openNode } from '@quorate/server'

@@ -1,3 +1,5 @@
+// Needs its own process: the guard wraps globals for good, and these tests replace some of them.
+
 import childProcess from 'node:child_process'
 import nodeCrypto, { randomBytes } from 'node:crypto'
 import dgram from 'node:dgram'

@@ -8,6 +8,7 @@
 
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
+import { isSample } from '../../../../../test/support/sample.ts'
 import { Rejection } from '../../errors.ts'
 import type { EntryBody } from '../../model/entry.ts'
 import { choiceFrom } from '../../seeded-random.test-support.ts'
@@ -42,7 +43,8 @@ import type { IndexKey } from './table-indexes.ts'
 
 const test = suite('random changes of tables')
 
-const runs = globalThis.process.env['QUORATE_TEST_ALL'] === '1' ? 50 : 6
+const allRuns = globalThis.process.env['QUORATE_TEST_ALL'] === '1' ? 50 : 6
+const runs = isSample ? 2 : allRuns
 const entriesPerRun = 70
 const seedAlone = globalThis.process.env['QUORATE_SEED']
 const one = incarnation(1)

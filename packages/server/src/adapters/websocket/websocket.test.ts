@@ -12,6 +12,7 @@ import { z } from 'zod'
 import { collectGarbage } from '../../../../../test/support/collect-garbage.ts'
 import { countPolls } from '../../../../../test/support/count-polls.ts'
 import { RawSocket } from '../../../../../test/support/raw-socket.ts'
+import { unlessSample } from '../../../../../test/support/sample.ts'
 import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { patientLimits } from '../../counter.test-support.ts'
 import { DevGroup, defineService, operationsOf, query } from '../../index.ts'
@@ -254,7 +255,7 @@ test('health checks and unknown tokens leave the open reads to identities', asyn
   }
 })
 
-test('a call that waits keeps only its own message in memory, and not its frame', async () => {
+unlessSample(test)('a call that waits keeps only its own message in memory, and not its frame', async () => {
   const measureHeap = (): number => {
     collectGarbage()
     return process.memoryUsage().heapUsed
@@ -270,7 +271,7 @@ test('a call that waits keeps only its own message in memory, and not its frame'
   ok(bytesPerCall < 40_000, `${bytesPerCall} bytes`)
 })
 
-test('a client that reads gets each of many long responses at its first attempt', async () => {
+unlessSample(test)('a client that reads gets each of many long responses at its first attempt', async () => {
   using socket = await RawSocket.open(group.url(1))
   const calls = Array.from(
     { length: 2_500 },

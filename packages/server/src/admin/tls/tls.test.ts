@@ -343,6 +343,7 @@ alone(
       open({ voters, transport: network.node(1), storage: disk.open() }),
       open({ voters, transport: network.node(2) }),
     ])
+    await both[0].node.replica.ready()
     const { cert: ca } = await ensureCa(both[0].node.replica, 60_000)
     await Promise.all(both.map(({ node }) => node.close()))
     const advertise = 'https://counter.example:444/below'

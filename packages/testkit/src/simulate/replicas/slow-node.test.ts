@@ -2,6 +2,7 @@
 
 import { test } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
+import { isSample } from '../../../../../test/support/sample.ts'
 import { type SlowNodeOptions, SlowNodeRun } from './slow-node.test-support.ts'
 
 const isThorough = process.env['QUORATE_TEST_ALL'] === '1'
@@ -11,12 +12,13 @@ const diskRunMs = isThorough ? tenMinutesMs : 90_000
 const delaysMs: SlowNodeOptions['delayMs'][] = [[1000, 5000]]
 if (isThorough) delaysMs.push([600, 600])
 
-/** Adds a test for each delay. By default, the disk is slow. */
+/** Adds a test for each delay. By default, the disk is slow. The sample has only the cases of node 4. */
 function testSlow(
   name: string,
   options: Partial<SlowNodeOptions> & Pick<SlowNodeOptions, 'slow'>,
   scenario: (run: SlowNodeRun) => void,
 ): void {
+  if (isSample && options.slow !== 4) return
   for (const delayMs of options.delayMs === undefined ? delaysMs : [options.delayMs])
     for (let seed = 1; seed <= (isThorough ? 3 : 1); seed++)
       test(`${name} (node ${options.slow}, ${delayMs.join(' to ')} ms, seed ${seed})`, () =>

@@ -1,0 +1,42 @@
+// Clusters of a caller that may not create network namespaces. Root needs no user namespace, so its other tests would
+// not notice if this broke.
+
+import { spawnSync } from 'node:child_process'
+import { match } from 'uvu/assert'
+import { run } from '../../scripts/tools.ts'
+import { clusterTest } from '../support/cluster-test.ts'
+import { programArgs } from '../support/node-programs.ts'
+import { unlessSample } from '../support/sample.ts'
+
+const userNamespace = ['--user', '--map-root-user']
+const dropCapabilities = ['setpriv', '--bounding-set=-sys_admin,-net_admin', '--inh-caps=-all']
+
+const isAllowed =
+  spawnSync('unshare', [...userNamespace, ...dropCapabilities, 'unshare', ...userNamespace, 'true'])
+    .status === 0
+const test = clusterTest('clusters without root', isAllowed ? null : 'This system forbids user namespaces.')
+
+/** Starts a cluster without capabilities, after a shell command. An outer user namespace keeps its effects from the host. */
+function startClusterAfter(command: string): Promise<string> {
+  const program = [...dropCapabilities, process.execPath, ...programArgs('unprivileged-cluster')]
+  return run('unshare', [...userNamespace, 'sh', '-ec', `${command}; exec "$@"`, 'sh', ...program])
+}
+
+const limitUserNamespaces = (count: number): string => `echo ${count} >/proc/sys/user/max_user_namespaces`
+
+unlessSample(test)(
+  'if user namespaces are forbidden, the reason names the setting that allows them',
+  async () => {
+    const reason = await startClusterAfter(limitUserNamespaces(0))
+    match(reason, /forbids user namespaces .* sysctl user.max_user_namespaces=10000$/m)
+  },
+)
+
+unlessSample(test)(
+  'with that setting, daemons form an encrypted ring, and each node has its own host name',
+  async () => {
+    match(await startClusterAfter(limitUserNamespaces(10_000)), /^node2$/m)
+  },
+)
+
+test.run()
