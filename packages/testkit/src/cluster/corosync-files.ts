@@ -68,6 +68,8 @@ export function corosyncConf(
     'quorum.expected_votes': quorum.expectedVotes,
     ...(!realtime && { 'system.sched_rr': 'no', 'system.priority': 0 }),
     'system.move_to_root_cgroup': 'no',
+    // Only real root may give knet's sockets larger buffers than net.core.rmem_max allows.
+    'system.allow_knet_handle_fallback': 'yes',
     // Stderr goes into the log file. So the file also has messages from before the logging is set up.
     'logging.to_stderr': 'yes',
     'logging.to_logfile': 'no',
