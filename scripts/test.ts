@@ -53,12 +53,10 @@ On GitHub Actions, --all also fails if a test was skipped.`,
     if (list) return console.log(files.join('\n'))
     if (long && files.some((path) => path.startsWith('test/'))) installCorosync(...forLongTests)
     if (long) installPromtool()
-    if (files.some(needsCorosync))
-      await unpackCorosync().catch((error: Error) => {
-        // Offline, `npm test` runs what it can, and reports the rest as skipped. Continuous integration must not pass so.
-        if (!isSample) throw error
-        console.error(error.message)
-      })
+    // Offline, the tests that need Corosync report that they are skipped.
+    if (files.some(needsCorosync)) await unpackCorosync().catch(({ message }: Error) => console.error(message))
+    const obstacle = rest ? (await import('@quorate/testkit')).clusterUnavailable() : null
+    if (obstacle !== null) throw new Error(`--rest must not pass without real daemons. ${obstacle}`)
     process.env['QUORATE_TEST_SAMPLE'] = isSample ? '1' : '0'
     if (long)
       process.env['QUORATE_TEST_ALL'] = '1' // Random tests play more runs.

@@ -11,7 +11,6 @@ import {
   mkdirSync,
   mkdtempSync,
   readdirSync,
-  readFileSync,
   renameSync,
   writeFileSync,
 } from 'node:fs'
@@ -58,8 +57,8 @@ export async function unpackCorosync(): Promise<void> {
     headers: listMissing(headerPackages, findHeader),
   }
   if (missing.binaries.length + missing.headers.length === 0 || findBinary('apt-get') === undefined) return
-  // A clone may be shared with a container, or survive an upgrade of the system.
-  const key = JSON.stringify([readFileSync('/etc/os-release', 'utf8'), process.arch, missing])
+  // apt leaves out the dependencies that the host has. So a folder is good only for one set of installed packages.
+  const key = JSON.stringify([readdirSync('/var/lib/dpkg/info').sort(), missing])
   const folder = join(cache, createHash('sha256').update(key).digest('hex').slice(0, 12))
   if (!existsSync(folder)) await extract(await download(missing), folder)
   addToEnvironment(folder)

@@ -5,7 +5,7 @@
 export const isSample: boolean = process.env['QUORATE_TEST_SAMPLE'] === '1'
 
 /** Returns `count` evenly spaced cases in a sample, the first among them. Otherwise returns all. */
-export function sampleOf<Case>(cases: readonly Case[], count: number): readonly Case[] {
+export function takeSample<Case>(cases: readonly Case[], count: number): readonly Case[] {
   if (!isSample || cases.length <= count) return cases
   return Array.from(
     { length: count },

@@ -2,13 +2,11 @@
 
 import { test } from 'uvu'
 import { ok } from 'uvu/assert'
-import { isSample } from '../../../test/support/sample.ts'
 import play from './simulation.ts'
 
 test('the lock service keeps its invariants under simulated faults', () => {
-  const seeds = isSample ? 2 : 8
-  const { events } = play({ seed: 1, seeds })
-  ok((events['write confirmed'] ?? 0) > 12.5 * seeds)
+  const { events } = play({ seed: 1, seeds: 8 })
+  ok((events['write confirmed'] ?? 0) > 100)
 })
 
 test.run()

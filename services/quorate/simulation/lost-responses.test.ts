@@ -4,7 +4,7 @@
 import { strict as assert } from 'node:assert'
 import { type ClientOptions, connect, JobClient, LockClient, StoreClient } from '@quorate/client'
 import { test } from 'uvu'
-import { sampleOf } from '../../../test/support/sample.ts'
+import { takeSample } from '../../../test/support/sample.ts'
 import { playScene, type Scene } from './scene.ts'
 import type { Simulated } from './service.ts'
 
@@ -121,7 +121,7 @@ async function loseAndReject(scene: Scene, name: string, command: NonNullable<Ca
   return outcome.finally(() => scene.act(() => clients.locks.close(AbortSignal.abort())).catch(() => {}))
 }
 
-for (const [client, methods] of sampleOf(Object.entries(cases), 1))
+for (const [client, methods] of takeSample(Object.entries(cases), 1))
   test(`each command of ${client} is in doubt after a lost response and a rejected retry`, () =>
     playScene({}, async (scene) => {
       for (const [method, command] of Object.entries<Case>(methods)) {

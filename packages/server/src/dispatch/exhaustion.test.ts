@@ -6,7 +6,7 @@ import { equal, is, ok } from 'uvu/assert'
 import { z } from 'zod'
 import { collectGarbage } from '../../../../test/support/collect-garbage.ts'
 import { RawSocket } from '../../../../test/support/raw-socket.ts'
-import { sampleOf } from '../../../../test/support/sample.ts'
+import { takeSample } from '../../../../test/support/sample.ts'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { defineService, operationsOf } from '../index.ts'
 import { rejectionsMax } from './audit.ts'
@@ -129,7 +129,7 @@ for (const adapter of ['http', 'webSocket'] as const) {
   const ask = (token: string, input: object) =>
     adapters[adapter]({ url, path: '/queries/fast', token, input })
 
-  for (const call of sampleOf(longCalls, adapter === 'http' ? 0 : 1))
+  for (const call of takeSample(longCalls, adapter === 'http' ? 0 : 1))
     test(`${adapter}: users who pad ${call.path} take limited memory, and leave room for others`, async () => {
       const beforeMb = measureHeapMb()
       let rejected = 0

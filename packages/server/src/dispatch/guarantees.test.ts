@@ -5,7 +5,7 @@ import { connect } from '@quorate/client'
 import { suite } from 'uvu'
 import { equal, is, match, not, ok } from 'uvu/assert'
 import { countPolls } from '../../../../test/support/count-polls.ts'
-import { sampleOf } from '../../../../test/support/sample.ts'
+import { takeSample } from '../../../../test/support/sample.ts'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { generateToken } from '../access/tokens.ts'
 import { patientLimits } from '../counter.test-support.ts'
@@ -37,7 +37,7 @@ async function readUntil(
   return read
 }
 
-for (const [title, [first, next]] of sampleOf(Object.entries(deployments).reverse(), 1)) {
+for (const [title, [first, next]] of takeSample(Object.entries(deployments).reverse(), 1)) {
   const test = suite(title)
   let stage: Awaited<ReturnType<typeof deploy>>
   test.before(async () => {

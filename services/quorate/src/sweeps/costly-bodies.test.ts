@@ -9,7 +9,7 @@ import { plainJson, typedJson } from '@quorate/client/base'
 import { suite } from 'uvu'
 import { is, match, ok } from 'uvu/assert'
 import { type Route, readRoutes, type Schema } from '../../../../test/support/openapi.ts'
-import { sampleOf, unlessSample } from '../../../../test/support/sample.ts'
+import { takeSample, unlessSample } from '../../../../test/support/sample.ts'
 import { token } from '../program.test-support.ts'
 
 const heapMiB = 160
@@ -31,7 +31,7 @@ test.before(async () => {
     ({ schema, isBodyText }) => schema.properties?.['body'] && !isBodyText,
   )
   ok(routes.length > 40)
-  routes = sampleOf(routes, 6)
+  routes = takeSample(routes, 6)
 })
 test.after(async () => {
   child.kill()

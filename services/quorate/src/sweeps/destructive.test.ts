@@ -5,7 +5,7 @@ import { JobClient, StoreClient } from '@quorate/client'
 import type { AnyCommand, Io } from '@quorate/server/command-line'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
-import { sampleOf } from '../../../../test/support/sample.ts'
+import { takeSample } from '../../../../test/support/sample.ts'
 import { collect } from '../connection.ts'
 import { type Nodes, openNodes, start, timeouts, token } from '../program.test-support.ts'
 import { createQuorate } from '../program.ts'
@@ -170,7 +170,7 @@ test('each command that asks, replaces, prunes, forces or has a dry run has case
 })
 
 for (const [name, each] of Object.entries(cases))
-  for (const { settings = {}, ...given } of sampleOf(each, 1))
+  for (const { settings = {}, ...given } of takeSample(each, 1))
     test(`${name} ${given.args} as ${given.as ?? 'operator'} ${Object.keys(settings)} fails with ${given.error}`, async () => {
       for (const [setting, value] of Object.entries(settings))
         equal(await run(`config set ${setting} ${value}`), { code: 0, problems: '' })

@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net'
 import { suite } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
 import { type Parts, type Route, readRoutes, sampleOf } from '../../../../test/support/openapi.ts'
-import { sampleOf } from '../../../../test/support/sample.ts'
+import { takeSample } from '../../../../test/support/sample.ts'
 import { send } from './send.test-support.ts'
 import { Clients, Stage } from './stage.test-support.ts'
 
@@ -105,7 +105,7 @@ test('with one key, a request has one effect and the same answer at two nodes', 
   await using clients = new Clients(stage.url)
   const keyed = routes.filter(acceptsKey)
   ok(keyed.length >= 12)
-  for (const route of sampleOf(keyed, 8)) {
+  for (const route of takeSample(keyed, 8)) {
     const parts = { ...(await prepare(route, clients)), headers: { 'idempotency-key': stage.newName() } }
     const before = await countCommands()
     const first = await send(stage.nodes.url(1), route, parts)

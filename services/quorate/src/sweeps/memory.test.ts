@@ -7,7 +7,7 @@ import { store } from '@quorate/store'
 import { MachineStage } from '@quorate/testkit'
 import { test } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
-import { sampleOf, unlessSample } from '../../../../test/support/sample.ts'
+import { takeSample, unlessSample } from '../../../../test/support/sample.ts'
 
 const stateBytesMax = 4 * 1024 * 1024
 const parts = { locks, store, jobs }
@@ -135,7 +135,7 @@ const listTables = ({ state }: Stage) =>
   )
 
 for (const [part, ofPart] of Object.entries(steps))
-  for (const [name, step] of sampleOf(Object.entries(ofPart), 1))
+  for (const [name, step] of takeSample(Object.entries(ofPart), 1))
     test(`${part}: a client's ${name} stop at its default share, which counts what the group counts`, () => {
       const stage = openStage()
       const before = stage.memory.bytes

@@ -8,7 +8,7 @@ import { suite } from 'uvu'
 import { equal, ok } from 'uvu/assert'
 import { fieldsOf, type Parts, type Route, readRoutes, sampleOf } from '../../../../test/support/openapi.ts'
 import { isOperation, RawSocket } from '../../../../test/support/raw-socket.ts'
-import { sampleOf } from '../../../../test/support/sample.ts'
+import { takeSample } from '../../../../test/support/sample.ts'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { Neighbours, names, prefixesOf, secret } from './neighbours.test-support.ts'
 import { begin } from './send.test-support.ts'
@@ -131,7 +131,7 @@ async function plantOwn(): Promise<void> {
 /** Calls `act` for each route. It must leave the foreign state alone, and no answer may contain the secret. */
 async function sweep(act: (route: Route, fault: (problem: string) => void) => Promise<void>): Promise<void> {
   const faults: string[] = []
-  const swept = sampleOf(routes, 25)
+  const swept = takeSample(routes, 25)
   const calls = swept.filter(isOperation).map((route) => ({ ...route, method: webSocketMethod }))
   for (const route of [...swept, ...calls]) {
     // The node closes a connection that is idle for long.

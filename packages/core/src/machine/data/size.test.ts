@@ -1,7 +1,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { collectGarbage } from '../../../../../test/support/collect-garbage.ts'
-import { sampleOf } from '../../../../../test/support/sample.ts'
+import { takeSample } from '../../../../../test/support/sample.ts'
 import { frozenCopy } from './frozen-copy.ts'
 import { estimateBytes, estimateGrowth } from './size.ts'
 
@@ -37,7 +37,7 @@ function usedBytes(): number {
   return process.memoryUsage().heapUsed
 }
 
-for (const [name, make] of sampleOf(Object.entries(shapes), 3))
+for (const [name, make] of takeSample(Object.entries(shapes), 3))
   test(`${name}: the heap holds at most three times the estimate`, () => {
     const count = Math.ceil(2e6 / estimateBytes(make(25)))
     const create = () => frozenCopy(times(count, make), name)
