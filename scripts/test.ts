@@ -54,7 +54,8 @@ On GitHub Actions, --all also fails if a test was skipped.`,
     if (long && files.some((path) => path.startsWith('test/'))) installCorosync(...forLongTests)
     if (long) installPromtool()
     // Offline, the tests that need Corosync report that they are skipped.
-    if (files.some(needsCorosync)) await unpackCorosync().catch(({ message }: Error) => console.error(message))
+    if (files.some(needsCorosync))
+      await unpackCorosync().catch(({ message }: Error) => console.error(message))
     const obstacle = rest ? (await import('@quorate/testkit')).clusterUnavailable() : null
     if (obstacle !== null) throw new Error(`--rest must not pass without real daemons. ${obstacle}`)
     process.env['QUORATE_TEST_SAMPLE'] = isSample ? '1' : '0'

@@ -374,6 +374,13 @@ export const faultsInRounds = {
     text: ' || awaitsSiblings(state, round)',
     becomes: '',
   },
+  'sibling-forgotten': {
+    rule: 'R5.52',
+    fault: 'An abandoned generation starts to serve again when its sibling leaves the view.',
+    file: 'protocol/round/view.ts',
+    text: '  rememberSiblings(state)\n',
+    becomes: '',
+  },
   'sibling-not-replaced': {
     rule: 'R5.53',
     fault: "The operator's choice replaces only the chosen generation.",

@@ -37,6 +37,12 @@ export interface ViewState {
   readonly claims: Map<string, Claim & { readonly nodeid: number }>
 }
 
+/** The generation that a member on this node has named. */
+export interface NodeGeneration {
+  readonly nodeid: number
+  readonly group: GroupId
+}
+
 /** A PROMISE without the clocks, which are read only when it is sent (R11.4). */
 export type PendingPromise = Omit<PromiseMessage, 'timeMs' | 'wallMs'>
 
@@ -371,6 +377,8 @@ export class State {
   readonly adoptions: number = 0
   /** The last epoch that this process has adopted. */
   readonly adoptedHere: Ballot = noBallot
+  /** Siblings from earlier views, which keep this replica from resuming. Empty once it has adopted an epoch (R5.52). */
+  metSiblings: readonly NodeGeneration[] = []
   /** Time by which all participants of `epoch` had started; `null` before the first step (R5.22). */
   epochKnownMs: number | null = null
   /** The last epoch of which this process has seen an entry committed, unless it has lost Corosync since (R5.21). */

@@ -51,6 +51,7 @@ export function enterGroup(state: State, group: GroupId | null): void {
       `generation ${describeBallot(group.generation)} does not replace ${describeBallot(own.generation)}`,
     )
   writable.group = group
+  state.metSiblings = []
 }
 
 /** Adopts an epoch with its voter set (R5.15, R5.36). Acks of earlier epochs do not count for its log (R7.4). */

@@ -118,6 +118,39 @@ testRule(
   },
 )
 
+testRule(
+  test,
+  'a side that waits does not take over while the live side restarts',
+  'sibling-forgotten',
+  (protocol) => {
+    const ensemble = forcedInTurn(2, 1, protocol)
+    merge(ensemble, [1, 2])
+    restart(ensemble, 1)
+    for (let views = 0; views < 2; views++) merge(ensemble, [2])
+    expectNodes(ensemble, { 2: 'both abandoned (siblings)' })
+    merge(ensemble, [1, 2])
+    choose(ensemble, 1, 1)
+    expectUnited(ensemble, [1, 2], 'both live')
+  },
+)
+
+test('after the sides have met, a partition leaves only the live one serving', () => {
+  const ensemble = forcedInTurn(2, 1)
+  merge(ensemble, [1, 2])
+  for (const id of [1, 2]) merge(ensemble, [id])
+  expectNodes(ensemble, { 1: 'both live', 2: 'both abandoned (siblings)' })
+})
+
+test('a side that waits can be chosen after the other has died', () => {
+  const ensemble = forcedInTurn(2, 1)
+  merge(ensemble, [1, 2])
+  ensemble.crash(1)
+  merge(ensemble, [2])
+  ensemble.force(2, { logOf: 2, missing: [1] })
+  ensemble.pass(30_000)
+  expectUnited(ensemble, [2], 'both abandoned')
+})
+
 test('a restarted generation does not wait for ever for a member that hangs', () => {
   const ensemble = forcedApart([1])
   restart(ensemble, 1)

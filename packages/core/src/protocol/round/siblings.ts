@@ -6,18 +6,40 @@
 // rely on. A view with such siblings is *split*: each generation keeps to itself, until an operator names the log that
 // continues.
 
-import { compareBallots } from '../../model/ballot.ts'
+import { compareBallots, sameBallot } from '../../model/ballot.ts'
 import { type GroupId, sameGroup, unite } from '../../model/group.ts'
 import type { Conflict } from '../output.ts'
-import type { PrepareResponse, RoundState, State } from '../state.ts'
+import type { NodeGeneration, PrepareResponse, RoundState, State } from '../state.ts'
 import { areSiblings, isForced, replaces } from './generations.ts'
 
 /** Returns the generations that members of the view have named. Other groups than this replica's are left out. */
-function listGenerations({ view, self, group: own }: State): { nodeid: number; group: GroupId }[] {
+function listClaimed({ view, self, group: own }: State): NodeGeneration[] {
   const claims = [{ nodeid: self.nodeid, group: own }, ...(view?.claims.values() ?? [])]
   return claims.flatMap(({ nodeid, group }) =>
     group !== null && (own === null || own.random === group.random) ? { nodeid, group } : [],
   )
+}
+
+/**
+ * Adds the siblings that this replica has met in earlier views (R5.52). A node's claim in this view is newer, and so is a
+ * generation that replaces this replica's.
+ */
+function listGenerations(state: State): NodeGeneration[] {
+  const { view, group: own, metSiblings } = state
+  const claimed = listClaimed(state)
+  if (own === null || claimed.some(({ group }) => replaces(group, own))) return claimed
+  const hasClaimed = (nodeid: number): boolean =>
+    [...(view?.claims.values() ?? [])].some((each) => each.nodeid === nodeid)
+  return [...claimed, ...metSiblings.filter(({ nodeid }) => !hasClaimed(nodeid))]
+}
+
+/**
+ * Lets a restarted replica remember its siblings beyond the view, until it adopts an epoch (R5.52). Otherwise it would
+ * start to serve its abandoned data as soon as the live side restarts, or is cut off.
+ */
+export function rememberSiblings(state: State): void {
+  if (sameBallot(state.adoptedHere, state.epoch.ballot)) return
+  state.metSiblings = listGenerations(state).filter(({ group }) => areSiblings(group, state.group))
 }
 
 /** Returns the siblings in the view that no other generation there replaces. Empty unless the view is split (R5.51). */

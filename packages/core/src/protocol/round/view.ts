@@ -7,6 +7,7 @@ import { notify } from '../output.ts'
 import type { State } from '../state.ts'
 import { endEpoch } from '../transitions.ts'
 import { refuse } from './refuse.ts'
+import { rememberSiblings } from './siblings.ts'
 import { rankOf, resetTakeover } from './takeover.ts'
 
 /** Starts a view, which ends the epoch and every round of the previous view (R5.1). */
@@ -56,6 +57,7 @@ export function onQuorum(state: State, { quorate, ring }: InputOf<'quorum'>): vo
 }
 
 function endView(state: State): void {
+  rememberSiblings(state)
   dropInstall(state)
   state.round = null
   state.force = null

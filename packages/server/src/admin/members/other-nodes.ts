@@ -28,9 +28,13 @@ interface Probe {
  * @throws {RequestError} `majority-elsewhere`; `node-unverified`: a node accepts connections, but its state is unknown
  */
 export async function checkOtherNodes(node: ServiceNode, endpoint: Endpoint): Promise<string[]> {
-  const { conflict } = node.replica.status
-  // Siblings take part in the round that chooses between them, so they cannot continue separately.
-  const present = [node.nodeid, ...(conflict?.reason === 'siblings' ? conflict.sides.flat() : [])]
+  const { conflict, members } = node.replica.status
+  // Siblings in the view take part in the round that chooses between them, so they cannot continue separately.
+  const siblings = conflict?.reason === 'siblings' ? conflict.sides.flat() : []
+  const present = [
+    node.nodeid,
+    ...siblings.filter((sibling) => members.some(({ nodeid }) => nodeid === sibling)),
+  ]
   const others = node.status.nodes.filter(
     (each) => !present.includes(each.node) && (each.state === 'silent' || each.state === 'ready'),
   )
