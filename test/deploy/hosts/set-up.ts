@@ -8,7 +8,7 @@ import { buildDeb } from '../../../scripts/build-deb.ts'
 import { buildTools, hostTools, missingPackages } from '../../../scripts/install-packages.ts'
 import { temporaryFolder } from '../../../scripts/temporary-folder.ts'
 import { run } from '../../../scripts/tools.ts'
-import { clusterTest } from '../../support/cluster-test.ts'
+import { clusterTest, needsRoot } from '../../support/cluster-test.ts'
 import { installDebian } from '../../support/deploy/debian.ts'
 import { Host, home } from '../../support/deploy/host.ts'
 import { type Block, readCases, readPage } from '../../support/deploy/page-blocks.ts'
@@ -20,7 +20,7 @@ let lastSuite: string
 
 /** Creates a suite. The hosts are switched off after the last one. */
 export function hostSuite(name: string): ReturnType<typeof clusterTest> {
-  const obstacle = missing.length === 0 ? null : `It needs these Debian packages: ${missing.join(', ')}`
+  const obstacle = missing.length === 0 ? needsRoot : `It needs these Debian packages: ${missing.join(', ')}`
   const test = clusterTest(`hosts: ${name}`, obstacle)
   lastSuite = name
   test.after(() => (name === lastSuite ? powerOffAll() : undefined))

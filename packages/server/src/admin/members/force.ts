@@ -47,8 +47,11 @@ export const forceCommand = define.command({
   async run({ split, ...order }, { address, node, context }) {
     if (address !== 'socket') throw new RequestError(403, 'forbidden', onlySocket())
     const warnings = split || node.replica.status.primary ? [] : await checkOtherNodes(node, context.endpoint)
+    const { voters } = node.replica.status
     const forced = await force(node.replica, order, deadlineMs)
-    const absent = forced.voters.policy === 'votequorum' ? (order.missing ?? []) : []
+    // An order that names a log need not name the missing nodes.
+    const isAbsent = (voter: number): boolean => !forced.members.some(({ nodeid }) => nodeid === voter)
+    const absent = voters.policy === 'votequorum' ? voters.nodeids.filter(isAbsent) : []
     return { ...forced, warnings: [...warnings, ...absent.map(describeReturn)] }
   },
 })
