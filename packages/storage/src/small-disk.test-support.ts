@@ -55,7 +55,8 @@ const isWritten = await written(again, { record: record(1_000_000) }).then(
   () => false,
 )
 await again.close()
-run('mount', '-o', 'remount,ro', at)
+// The old options name the owner as the host knows it, which a user namespace would reject.
+run('mount', '--options-mode=ignore', '-o', 'remount,ro', at)
 const readOnly = await tryToOpen(path)
 const outcome: Outcome = {
   ...filled,

@@ -9,6 +9,7 @@ import { openOperatorSocket, Tls } from '@quorate/server/internal'
 import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { temporaryFolder } from '../../../scripts/temporary-folder.ts'
+import { unlessSample } from '../../../test/support/sample.ts'
 import { waitUntil } from '../../../test/support/wait-until.ts'
 import { finish } from './program.test-support.ts'
 import { service } from './serve.ts'
@@ -91,7 +92,7 @@ test('`force` continues only if each node that responds says that it has no majo
   }
 })
 
-test('`force` warns of a missing node that still runs', async () => {
+unlessSample(test)('`force` warns of a missing node that still runs', async () => {
   await using nodes = await open({
     optionsOf: (nodeid) => (nodeid === 2 ? { limits: { deadlineMs: 100 } } : {}),
   })
@@ -107,7 +108,7 @@ test('`force` says so if it could ask nobody', async () => {
   match(await force(), /^0: Warning: node 2 could not be asked .*node 3 could not be asked/)
 })
 
-test("root's `lock run` warns if it cannot use any other node", async () => {
+unlessSample(test)("root's `lock run` warns if it cannot use any other node", async () => {
   await using nodes = await open({ tls: new Tls(paths) })
   const lockRun = (...more: string[]) =>
     finish('lock', 'run', 'db', `--url=unix:${socket}`, ...more, '--', 'true')

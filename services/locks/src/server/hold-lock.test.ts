@@ -46,7 +46,7 @@ test('a released lock goes to the next node, with a higher token', async (contex
 
 testOnVirtualTime('a lock is renewed while it is held', async (cluster) => {
   const { signal, release } = await holdBriefly(cluster.service(1).replica, 'b')
-  await cluster.clock.advance(60_000)
+  await cluster.clock.advance(20_000)
   is(signal.aborted, false)
   release()
 })

@@ -2,6 +2,7 @@ import { inspect, isDeepStrictEqual } from 'node:util'
 import { createDraft, enableMapSet, finishDraft, freeze } from 'immer'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
+import { unlessSample } from '../../../../../test/support/sample.ts'
 import type { QuorateError } from '../../errors.ts'
 import { choiceFrom } from '../../seeded-random.test-support.ts'
 import { errorOf } from '../machine.test-support.ts'
@@ -218,13 +219,13 @@ test('a damaged count or length takes no memory for bytes that have not arrived'
   }
 })
 
-test('a string in many small chunks is not copied for each chunk', () => {
+unlessSample(test)('a string in many small chunks is not copied for each chunk', () => {
   // A copy for each of the 800,000 chunks would take longer than the time limit of a test file.
   const text = 'x'.repeat(32 << 20)
   assert.ok(decodeInChunks(encode(text), () => 40) === text)
 })
 
-test('the decoder freezes the same objects as immer', () => {
+unlessSample(test)('the decoder freezes the same objects as immer', () => {
   const choose = choiceFrom(3)
   const tries = [...values, values, ...Array.from({ length: 500 }, () => randomValue(choose, 5))]
   for (const bytes of tries.map(encode)) {
