@@ -310,11 +310,11 @@ async function merge(stage: Stage, three: Three): Promise<void> {
 
 /** Waits until the latest view of each member announces the same new ring. */
 async function untilInOneRing(witnesses: readonly Witness[]): Promise<void> {
-  for (const witness of witnesses)
-    await witness.until('the ring that the others are in', () => {
-      const rings = witnesses.map(ringKeyOf)
-      return witness.view?.cause === 'ring' && rings.every((ring) => ring === rings[0])
-    })
+  for (const witness of witnesses) {
+    const isInTheirRing = (): boolean =>
+      witness.view?.cause === 'ring' && witnesses.every((other) => ringKeyOf(other) === ringKeyOf(witness))
+    await witness.until('the ring that the others are in', isInTheirRing, witnesses)
+  }
 }
 
 async function everybodySends(witnesses: readonly Witness[], label: string): Promise<void> {

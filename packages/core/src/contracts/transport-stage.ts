@@ -160,13 +160,15 @@ export class Witness implements MemberLog {
     return this.events.slice(from).some((event) => event.type === type)
   }
 
-  async until(what: string, holds: () => boolean): Promise<void> {
+  /** @param watched the members whose events `holds` reads. Only their events are fetched meanwhile */
+  async until(what: string, holds: () => boolean, watched: readonly Witness[] = [this]): Promise<void> {
     const deadline = performance.now() + this.#waitMs
-    await this.refresh()
+    const refreshAll = () => Promise.all(watched.map((witness) => witness.refresh()))
+    await refreshAll()
     while (!holds()) {
       if (performance.now() > deadline) assert.fail(`${memberKey(this.self)} waits for ${what}`)
       await pause(pollMs)
-      await this.refresh()
+      await refreshAll()
     }
   }
 
