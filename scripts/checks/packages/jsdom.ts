@@ -60,5 +60,6 @@ export async function checkJsdom(
   const given = JSON.stringify({ entryPoints, urls: [group.url(3), group.url(1)] })
   await group.crash(3)
   const runner = [process.execPath, ...command.split(' '), `--testTimeout=${hangLimitMs}`]
-  await run('env', [`QUORATE_TEST=${given}`, ...runner], project)
+  // An earlier build with Vite in this process leaves NODE_ENV=production, in which vitest loads no module of Node.js.
+  await run('env', ['NODE_ENV=test', `QUORATE_TEST=${given}`, ...runner], project)
 }
