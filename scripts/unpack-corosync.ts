@@ -6,8 +6,16 @@
 // environment.
 
 import { createHash } from 'node:crypto'
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, writeFileSync } from 'node:fs'
-import { delimiter, dirname, join } from 'node:path'
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  writeFileSync,
+} from 'node:fs'
+import { basename, delimiter, dirname, join } from 'node:path'
 import { root } from './root.ts'
 import { afterDeath, temporaryFolder } from './temporary-folder.ts'
 import { run } from './tools.ts'
@@ -128,6 +136,7 @@ async function extract(packages: readonly string[], folder: string): Promise<voi
   const unfinished = mkdtempSync(`${folder}-`)
   afterDeath('rm -rf "$1"', unfinished)
   for (const path of packages) await run('dpkg-deb', ['--extract', path, unfinished])
+  for (const directory of listLibraryDirectories(unfinished)) relocateKnet(directory)
   try {
     renameSync(unfinished, folder)
   } catch (error) {
@@ -136,15 +145,31 @@ async function extract(packages: readonly string[], folder: string): Promise<voi
   }
 }
 
-function addToEnvironment(folder: string): void {
-  const libraries = ['usr/lib', 'lib']
+function listLibraryDirectories(folder: string): string[] {
+  return ['usr/lib', 'lib']
     .map((path) => join(folder, path))
     .filter(existsSync)
     .flatMap((parent) => readdirSync(parent).map((name) => join(parent, name)))
     .filter((path) => /-linux-gnu\w*$/.test(path))
-  // knet looks for its plugins, which encrypt and compress, where the loader looks for libraries.
-  const plugins = libraries.map((path) => join(path, 'kronosnet'))
-  extendVariable('LD_LIBRARY_PATH', [...libraries, ...plugins])
+}
+
+/**
+ * Lets an unpacked libknet find its plugins, which encrypt and compress. Their directory is compiled into the library, and
+ * no setting overrides it. So this overwrites that string with a shorter one, in which dlopen(3) expands `$ORIGIN` to the
+ * directory of the library.
+ */
+function relocateKnet(directory: string): void {
+  const library = join(directory, 'libknet.so.1')
+  if (!existsSync(library)) return
+  const bytes = readFileSync(library)
+  const offset = bytes.indexOf(`/usr/lib/${basename(directory)}/kronosnet\0`)
+  if (offset === -1) throw new Error('This libknet works only if it is installed: apt-get install corosync')
+  bytes.write('$ORIGIN/kronosnet\0', offset)
+  writeFileSync(library, bytes)
+}
+
+function addToEnvironment(folder: string): void {
+  extendVariable('LD_LIBRARY_PATH', listLibraryDirectories(folder))
   extendVariable(
     'PATH',
     ['usr/bin', 'bin', 'usr/sbin', 'sbin'].map((path) => join(folder, path)),
