@@ -59,10 +59,9 @@ On GitHub Actions, --all also fails if a test was skipped.`,
     const obstacle = rest ? (await import('@quorate/testkit')).clusterUnavailable() : null
     if (obstacle !== null) throw new Error(`--rest must not pass without real daemons. ${obstacle}`)
     process.env['QUORATE_TEST_SAMPLE'] = isSample ? '1' : '0'
-    if (long)
-      process.env['QUORATE_TEST_ALL'] = '1' // Random tests play more runs.
+    if (long) process.env['QUORATE_TEST_ALL'] = '1' // Random tests play more runs.
     // The fast tests download nothing. With this variable, each of their processes would first parse all certificates.
-    else delete process.env['NODE_EXTRA_CA_CERTS']
+    if (!long) delete process.env['NODE_EXTRA_CA_CERTS']
     // Several tests build the Debian package. With the default level, each takes minutes.
     process.env['DPKG_DEB_COMPRESSOR_LEVEL'] = '0'
     const { failed, skipped } = await runTests(files, long ? { timeoutMs: 3_600_000 } : {})

@@ -26,8 +26,9 @@ Object.assign(Module, { _resolveFilename: resolveBuiltin })
 const { resolve } = import.meta
 import.meta.resolve = (id) => resolve(resolveBuiltin(id))
 
-// Code that was built with --without-files may still compute paths. Nobody can plant a file below the build, even if a
-// path goes up some levels. If the code does open such a path, the error explains itself.
+// Code that was built with --without-files may still compute paths. They lie below the build, even if they go up some
+// levels. The build is a file, so an attacker cannot plant anything there. If the code does open such a path, the error
+// explains itself.
 const nowhere = `${build.path}/was/built/--without-files/but/needs`
 Object.assign(import.meta, { __dirname: nowhere, __filename: `${nowhere}/index.js` })
 
