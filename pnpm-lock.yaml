@@ -163,6 +163,9 @@ importers:
       '@quorate/corosync-ffi':
         specifier: workspace:*
         version: link:../corosync-ffi
+      '@quorate/lease':
+        specifier: workspace:*
+        version: link:../lease
       '@standard-schema/spec':
         specifier: 1.1.0
         version: 1.1.0

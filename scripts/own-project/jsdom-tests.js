@@ -36,7 +36,7 @@ test('a connection has queries and live values', async () => {
 
 test('a watch of keys delivers more than one window of multi-byte characters', async () => {
   const store = new StoreClient(options)
-  const watch = store.watch('text/', new AbortController().signal)
+  const watch = store.watch('text/')
   await watch.next()
   const value = 'aä€😀'.repeat(5_000)
   for (let count = 0; count < 40; count++) {
@@ -69,7 +69,7 @@ test('a lock is acquired, watched and released', async () => {
   const locks = new LockClient(options)
   const { signal } = new AbortController()
   const lock = await (await locks.openSession()).acquire('report', { signal })
-  const watch = locks.watch('report', signal)
+  const watch = locks.watch('report', { signal })
   expect((await watch.next()).value.holders).toHaveLength(1)
   await watch.return()
   await lock.release()
@@ -81,7 +81,7 @@ test('a handler runs a job', async () => {
   const jobs = new JobClient(options)
   const stop = new AbortController()
   await jobs.put('greet', { handler: 'greet' })
-  const working = jobs.work({ greet: () => 'hello' }, stop.signal)
+  const working = jobs.work({ greet: () => 'hello' }, { signal: stop.signal })
   const [run] = await jobs.run('greet')
   for await (const _ of jobs.follow(run));
   expect(JSON.stringify(await jobs.getRun(run))).toContain('"succeeded"')

@@ -55,7 +55,7 @@ for (const [title, directives] of Object.entries({
     await using nginx = await Nginx.open(`${group.url(1)}/`, '/api/', directives)
     const token = await group.createToken('ann', { role: 'client' })
     await using client = new StoreClient({ urls: [nginx.url], token, responseTimeoutMs: 60_000 })
-    const watch = client.watch('', new AbortController().signal)
+    const watch = client.watch('')
     await watch.next()
     let requests = 0
     group.node(1).app.server.on('request', () => requests++)

@@ -128,7 +128,7 @@ test('a dead host ends no work on the others, before and after a reload to a lon
     await waitUntil(() => signal.aborted || existsSync(join(folder, 'end')), job, 10 * hangLimitMs)
     signal.throwIfAborted()
   }
-  const worked = application.work({ handler }, working.signal)
+  const worked = application.work({ handler }, { signal: working.signal })
   // One after the other, so that the renewals of their leases are spread. Some commands ask the doomed node first.
   for (let place = 0; place < count; place++) {
     const [lock, job] = [`work-lock-${place}`, `work-job-${place}`]

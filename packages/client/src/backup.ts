@@ -1,6 +1,6 @@
 // Downloads a backup of a running group.
 
-import { throwIfAborted } from './base/abort.ts'
+import { checkSignalOption, throwIfAborted } from './base/abort.ts'
 import { errorOf, ServiceError } from './base/errors.ts'
 import { type ClientOptions, Nodes } from './base/nodes.ts'
 
@@ -17,11 +17,9 @@ export interface BackupOptions extends ClientOptions {
  * @throws {ServiceError} `identity-needed` or `forbidden`: the client is not a proven operator; `unavailable`: no node
  * can respond; `interrupted`: the node or its connection failed during the download
  */
-export async function* downloadBackup({
-  urls,
-  signal,
-  ...options
-}: BackupOptions): AsyncGenerator<Uint8Array> {
+export async function* downloadBackup(options: BackupOptions): AsyncGenerator<Uint8Array> {
+  checkSignalOption(options)
+  const { urls, signal } = options
   const nodes = new Nodes(urls, options)
   try {
     const response = await nodes.ask(() => ({ method: 'GET', path: '/backup' }), { signal })

@@ -1,6 +1,7 @@
 // The typed client of any service that `defineService` has made. Its types come from the service's definition, and
 // nothing is generated.
 
+import { type SignalOptions } from './base/abort.ts'
 import type { CommandOptions, Operations, ServiceCallsOptions } from './base/calls.ts'
 import {
   type Page,
@@ -109,7 +110,7 @@ export interface Connection<Service extends TypedService>
    * @throws {ServiceError} `unavailable`: this has not happened within `outageDeadlineMs`, or the client was closed
    * @throws the signal's reason
    */
-  sync(options?: { readonly signal?: AbortSignal | undefined }): Promise<void>
+  sync(options?: SignalOptions): Promise<void>
   /** Closes the connections. Calls and watches that are still open fail with `unavailable`. */
   close(): Promise<void>
 }
@@ -146,7 +147,7 @@ export function connect<Service extends TypedService>(
     ...connectThrough<TypesOf<Service>>(nodes, namespace),
     part: (name) => connectThrough(nodes, name),
     admin: connectAdmin(nodes),
-    sync: (options) => LiveValues.of(nodes).sync(options?.signal),
+    sync: (options) => LiveValues.of(nodes).sync(options),
     close,
     [Symbol.asyncDispose]: close,
   }

@@ -3,6 +3,7 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
 export { type BackupOptions, downloadBackup } from './backup.ts'
+export type { SignalOptions } from './base/abort.ts'
 export {
   type CommandOptions,
   type HoldOptions,

@@ -1,7 +1,8 @@
 // Compares the entries of a map, collects changes into sets, and iterates over the sets.
 
 import { isDeepStrictEqual } from 'node:util'
-import { checkObject, checkType, rejectArgument } from '@quorate/corosync-ffi'
+import { CorosyncError, checkObject, checkType } from '@quorate/corosync-ffi'
+import { signalOptionProblem } from '@quorate/lease/internal'
 import type { CmapChange } from './cmap/handle.ts'
 import type { CmapValue } from './cmap/values.ts'
 import type {
@@ -156,10 +157,9 @@ export function iterateChanges(
   options: ChangesOptions = {},
 ): AsyncIterableIterator<CmapChanges> {
   checkKeys(keys)
-  checkObject('cmap_track_add', 'options', options)
+  const problem = signalOptionProblem(options)
+  if (problem !== null) throw new CorosyncError('CS_ERR_INVALID_PARAM', 'cmap_track_add', `${problem}.`)
   const { signal } = options
-  if (signal !== undefined && !(signal instanceof AbortSignal))
-    rejectArgument('cmap_track_add', 'signal must be an AbortSignal', signal)
   const unread = new UnreadChanges()
   const reader = unread.read()
   const tracking = map.track(keys, (changes) => unread.push(changes))

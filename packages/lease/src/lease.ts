@@ -8,6 +8,7 @@
 // So a lease reads the clock whenever somebody asks.
 
 import { allowManyListeners } from './listeners.ts'
+import { checkSignalOption } from './signal-option.ts'
 
 /** A lease as its holder sees it. `spawnLeased` of `@quorate/lease/process` accepts it. */
 export interface HeldLease {
@@ -61,7 +62,7 @@ export interface LeaseOptions {
   /** Other leases. This one ends with the first of them, and with the same reason. */
   readonly within?: readonly HeldLease[]
   /** Ends the lease when it fires, with its reason. */
-  readonly signal?: AbortSignal
+  readonly signal?: AbortSignal | undefined
   /** Longest time from the signal to `expiresAtNs`, in milliseconds. Default: no limit. */
   readonly stopMsMax?: number
   /** Default: the system's clock. */
@@ -90,6 +91,7 @@ export class Lease implements HeldLease, Disposable {
   #cancelTimer = (): void => {}
 
   constructor(options: LeaseOptions) {
+    checkSignalOption(options)
     this.#options = options
     this.#clock = options.clock ?? systemClock
     this.signal = checkedSignal(this.#controller.signal, this.#check)

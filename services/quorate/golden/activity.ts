@@ -87,7 +87,7 @@ async function exerciseJobs({ nodes, jobs }: Group, prefix: string, signal: Abor
     if (input === 'failed') throw new Error('as planned')
     if (input !== 'succeeded') await new Promise((resolve) => signal.addEventListener('abort', resolve))
   }
-  void jobs.work({ [handler]: perform }, signal)
+  void jobs.work({ [handler]: perform }, { signal })
   const { submit } = nodes[0].replica.part('jobs')
   await submit.configure({ jobsMax: 5_000 })
   await jobs.put(`${prefix}paused`, { cron: '0 2 * * *', timeZone: 'Europe/Berlin', handler })

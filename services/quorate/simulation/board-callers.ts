@@ -119,9 +119,9 @@ export function createBoardWorkload(): Workload & { follow(replica: Replica): vo
     const calls = new ServiceCalls(nodes, 'board')
     const { name, input } = reader.watched
     const request = (position?: string) => calls.request('watches', name, input, { position })
-    const patience = { untilMs: Number.POSITIVE_INFINITY }
+    const retry = { signal, untilMs: Number.POSITIVE_INFINITY }
     let org = ''
-    for await (const batch of readBatches({ nodes, codec: typedJson }, request, signal, patience)) {
+    for await (const batch of readBatches({ nodes, codec: typedJson }, request, retry)) {
       // This client has only one stream, so that stream has opened with the newest token.
       if (batch === null) {
         org = `${reader.orgs.at(-1)}`

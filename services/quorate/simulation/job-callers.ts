@@ -50,7 +50,7 @@ export function createJobWorkload(): Workload {
               cluster.note(`attempt ${attempt} of run ${run} is aborted: ${signal.reason}`)
           },
         },
-        stop,
+        { signal: stop },
       )
     },
   }

@@ -118,7 +118,9 @@ async function loseAndReject(scene: Scene, name: string, command: NonNullable<Ca
     () => cluster.service(1).replica.status.appliedCommands > before,
     200,
   )
-  return outcome.finally(() => scene.act(() => clients.locks.close(AbortSignal.abort())).catch(() => {}))
+  return outcome.finally(() =>
+    scene.act(() => clients.locks.close({ signal: AbortSignal.abort() })).catch(() => {}),
+  )
 }
 
 for (const [client, methods] of takeSample(Object.entries(cases), 1))

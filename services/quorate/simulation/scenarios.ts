@@ -42,7 +42,7 @@ async function startRun(scene: Scene, spec: JobSpec = {}): Promise<string[]> {
     const place = ends.push('running') - 1
     ends[place] = await sleep(60_000, 'completed', { signal }).catch(() => 'aborted')
   }
-  void scene.act(() => new JobClient(scene.options).work({ task }, new AbortController().signal))
+  void scene.act(() => new JobClient(scene.options).work({ task }))
   const jobs = new JobClient(await scene.addIdentity('scheduler', 'operator'))
   await jobs.put('task', { ...spec, handler: 'task' })
   await jobs.run('task')
@@ -344,7 +344,7 @@ export const scenarios: Readonly<Record<string, () => Promise<void>>> = {
       scene.cluster.balancer.fail(404)
       const startMs = performance.now()
       const work = scene.act(() =>
-        new JobClient(scene.options).work({ task() {} }, AbortSignal.timeout(60_000)),
+        new JobClient(scene.options).work({ task() {} }, { signal: AbortSignal.timeout(60_000) }),
       )
       await assert.rejects(work, {
         code: 'unexpected-response',
@@ -454,7 +454,7 @@ export const scenarios: Readonly<Record<string, () => Promise<void>>> = {
         const ends = await startRun(scene, { ...spec, overlap: 'queue' })
         const other = new JobClient(await scene.addIdentity('bob', 'operator'))
         const seen: (string | undefined)[] = []
-        void other.work({ task: () => seen.push(ends[0]) }, new AbortController().signal)
+        void other.work({ task: () => seen.push(ends[0]) })
         await cluster.clock.advance(2_000)
         for (const proxy of cluster.proxies) proxy.fail(502)
         await end(scene, other)
@@ -598,7 +598,7 @@ export const scenarios: Readonly<Record<string, () => Promise<void>>> = {
       assert.equal(session.signal.aborted, false)
       for (const nodeid of cluster.nodes) cluster.pause(nodeid)
       const startMs = performance.now()
-      await scene.act(() => locks.close(AbortSignal.abort()))
+      await scene.act(() => locks.close({ signal: AbortSignal.abort() }))
       assert.ok(session.signal.aborted && performance.now() - startMs < 100)
     },
   ),

@@ -22,7 +22,7 @@ export function createStoreWorkload(): Workload {
       'key-watcher': {
         async act({ options, signal }) {
           await using client = new StoreClient(options)
-          for await (const change of client.watch('k/', signal)) {
+          for await (const change of client.watch('k/', { signal })) {
             assert.notEqual(change.type, 'delete')
             if (change.type !== 'put') continue
             assert.equal(

@@ -29,7 +29,7 @@ test('a page uses keys, locks and jobs, although its first node is dead', async 
     async (urls) => {
       const end = new AbortController()
       const store = new quorate.StoreClient({ urls })
-      const watch = store.watch('a/', end.signal)
+      const watch = store.watch('a/', { signal: end.signal })
       await watch.next()
       await store.put('a/../b', '\ufeffä')
       const { value: change } = await watch.next()

@@ -75,11 +75,7 @@ test('the run of a job for every node waits until the node is resumed', async (c
 test('a run that waits for its lock does not delay a drain', async (context) => {
   const { client, nodes } = context
   const { service } = nodes.node(1)
-  const held = await lockHolder(service.replica.part('locks'), 300_000)(
-    'busy',
-    'test',
-    new AbortController().signal,
-  )
+  const held = await lockHolder(service.replica.part('locks'), 300_000)('busy', 'test')
   await client.put('locked', { command: 'true', lock: 'busy', whenLost: 'fail' })
   const [run = 0] = await client.run('locked')
   await waitUntil(() => service.state.locks.waiting === 1)
@@ -93,7 +89,7 @@ test('a run that waits for its lock does not delay a drain', async (context) => 
 test('an application with handlers moves to another node', async (context) => {
   const { client, nodes } = context
   const stop = new AbortController()
-  const working = client.work({ greet: () => {} }, stop.signal)
+  const working = client.work({ greet: () => {} }, { signal: stop.signal })
   await waitUntil(
     () => nodes.node(1).service.state.jobs.nodes.get('1')?.labels.includes('handler greet') === true,
   )

@@ -29,7 +29,7 @@ export async function runSampleLoad(
   const scheduler = new JobClient(startingAt(0))
   const workers = [1, 2].map((first) => new LockClient({ ...startingAt(first), warn: () => {} }))
   const closed = Promise.resolve(signal.aborted || once(signal, 'abort')).then(() =>
-    Promise.all([store, scheduler, ...workers].map((client) => client.close(signal))),
+    Promise.all([store, scheduler, ...workers].map((client) => client.close({ signal }))),
   )
   const hosts = Array.from({ length: 200 }, (_, place) => ({
     key: `hosts/rack-${1 + (place % 4)}/web-${place + 1}`,
@@ -59,13 +59,13 @@ async function print(client: LockClient, name: string, signal: AbortSignal): Pro
   await using session = await client.openSession({ application: name, ttlMs: 30_000 })
   while (!signal.aborted) {
     await using lock = await session.acquire('printer', { signal })
-    await pause(4_000, AbortSignal.any([signal, lock.signal]))
+    await pause(4_000, { signal: AbortSignal.any([signal, lock.signal]) })
   }
 }
 
 /** The visitor may take the majority away, end a session, or set a limit. The load then tries again. */
 async function repeat(signal: AbortSignal, work: () => Promise<void>): Promise<void> {
-  for (; !signal.aborted; await pause(2_000, signal))
+  for (; !signal.aborted; await pause(2_000, { signal }))
     await work().catch((error) => {
       if (!(findFirstError(error) instanceof ServiceError) && !signal.aborted) throw error
     })

@@ -143,7 +143,7 @@ test('a watch starts over after a compaction, and reports what was deleted meanw
   client,
   group,
 }) => {
-  const watch = client.watch('a/', new AbortController().signal)
+  const watch = client.watch('a/')
   for (const key of ['a/1', 'a/2']) await client.put(key, 'x')
   await readNews(watch)
   await group.crash(1)
@@ -168,7 +168,7 @@ test('a watch reports a transaction once, even if a stream ends in the middle of
   }).listen(0, '127.0.0.1')
   await once(site, 'listening')
   await using client = new StoreClient({ urls: [`http://127.0.0.1:${(site.address() as AddressInfo).port}`] })
-  equal(await readNews(client.watch('', new AbortController().signal)), ['2 a x', '3 b x', '3 c x'])
+  equal(await readNews(client.watch('')), ['2 a x', '3 b x', '3 c x'])
 })
 
 test('a call fails with `unavailable` if no node answers', async ({ group }) => {

@@ -97,7 +97,7 @@ export class JobWorkload implements Workload<JobStats> {
   async start(): Promise<void> {
     for (const application of this.#applications)
       application
-        .work({ work: createHandler(this.#record) }, this.#stopping.signal)
+        .work({ work: createHandler(this.#record) }, { signal: this.#stopping.signal })
         .catch((error) => this.#setting.journal.addViolation(`An application has stopped working: ${error}`))
     this.#scheduled = await this.#scheduleJobs()
     // If the clocks start an hour behind, the jobs now miss that hour.

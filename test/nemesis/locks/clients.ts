@@ -55,10 +55,10 @@ export class Troublemaker {
   async #act(place: number): Promise<void> {
     const { signal } = this.#ending
     const draw = new Random(this.#options.seed + place)
-    await pause(draw.below(quietMsMax), signal)
+    await pause(draw.below(quietMsMax), { signal })
     while (!signal.aborted) {
       await this.#strike(place, draw)
-      await pause(draw.below(quietMsMax), signal)
+      await pause(draw.below(quietMsMax), { signal })
     }
   }
 
@@ -78,7 +78,7 @@ export class Troublemaker {
       return
     }
     client.signal('SIGSTOP')
-    await pause(ms, this.#ending.signal)
+    await pause(ms, { signal: this.#ending.signal })
     client.signal('SIGCONT')
   }
 }

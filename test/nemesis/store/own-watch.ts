@@ -45,7 +45,7 @@ export class OwnWatch {
 
   async #follow(urls: readonly string[], prefix: string): Promise<void> {
     await using client = new StoreClient({ urls, deadlineMs: 180_000 })
-    for await (const change of client.watch(prefix, this.#stopping.signal)) {
+    for await (const change of client.watch(prefix, { signal: this.#stopping.signal })) {
       if (change.type === 'current') {
         this.revision = change.revision
         this.#first ||= change.revision

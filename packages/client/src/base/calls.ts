@@ -1,5 +1,6 @@
 // Calls the operations of a service by their names. `connect` and the clients of our services are built on this.
 
+import { checkSignalOption } from './abort.ts'
 import { checkDuration } from './encode.ts'
 import { errorOf, failureOf, resultOf, ServiceError } from './errors.ts'
 import { type FollowOptions, follow } from './event-stream.ts'
@@ -112,6 +113,7 @@ export class ServiceCalls<Types extends Operations = Record<Kind, AnyCalls>> {
     input: InputOf<Types['commands'][Name]>,
     options: CommandOptions = {},
   ): Promise<ResultOf<Types['commands'][Name]>> {
+    checkSignalOption(options)
     const { signal, responseTimeoutMs, holdMs } = options
     const request = this.request('commands', name, input, { holdMs })
     return this.read(
@@ -125,6 +127,7 @@ export class ServiceCalls<Types extends Operations = Record<Kind, AnyCalls>> {
     input: InputOf<Types['queries'][Name]>,
     options: QueryOptions & RetryOptions = {},
   ): Promise<ResultOf<Types['queries'][Name]>> {
+    checkSignalOption(options)
     const { holdMs, stale } = options
     const request = this.request('queries', name, input, { holdMs, stale })
     return this.read(await this.nodes.ask(request, holdMs ? { ...options, movesOn: true } : options))
@@ -163,14 +166,11 @@ export class ServiceCalls<Types extends Operations = Record<Kind, AnyCalls>> {
   async *stream<Name extends keyof Types['watches']>(
     name: Name,
     input: () => InputOf<Types['watches'][Name]>,
-    signal: AbortSignal,
-    options?: FollowOptions,
+    options: FollowOptions = {},
   ): AsyncGenerator<{ readonly value: ResultOf<Types['watches'][Name]> | null; readonly node: Node }, void> {
+    checkSignalOption(options)
     const request = (): Request => this.request('watches', name, input())
-    for await (const { event, data, node } of follow(this.nodes, request, signal, {
-      movesOn: true,
-      ...options,
-    }))
+    for await (const { event, data, node } of follow(this.nodes, request, { movesOn: true, ...options }))
       if (event !== 'open')
         yield { value: event === 'item' ? (this.#codec.decode(data) as never) : null, node }
   }

@@ -15,7 +15,8 @@ const root = (): Request => ({ method: 'GET', path: '/' })
 
 /** Yields only the events that the node has sent. */
 async function* followRoot(nodes: Nodes, signal: AbortSignal, options?: FollowOptions) {
-  for await (const event of follow(nodes, root, signal, options)) if (event.event !== 'open') yield event
+  for await (const event of follow(nodes, root, { ...options, signal }))
+    if (event.event !== 'open') yield event
 }
 
 test('an event may contain line separators, which JSON does not escape', async () => {
@@ -103,7 +104,7 @@ test('each stream gets a new request, which can name the id of the last event', 
   const seen: unknown[] = []
   let last = '0'
   const request = (): Request => ({ method: 'POST', path: '/', body: { id: last } })
-  for await (const { event, id, data } of follow(nodes, request, new AbortController().signal)) {
+  for await (const { event, id, data } of follow(nodes, request)) {
     last = id ?? last
     if (seen.push(event === 'open' ? event : `${id} ${data}`) > 3) break
   }
@@ -154,8 +155,7 @@ test('while no node has a majority, streams are opened less and less often', asy
   })
   const nodes = new Nodes([await listen(server)], { responseTimeoutMs: 60_000 })
   const timesMs: number[] = []
-  for await (const _ of follow(nodes, root, new AbortController().signal))
-    if (timesMs.push(performance.now()) === 3) break
+  for await (const _ of follow(nodes, root)) if (timesMs.push(performance.now()) === 3) break
   ok(Number(timesMs[2]) - Number(timesMs[1]) > 350)
   nodes.close()
   server.close()

@@ -21,7 +21,7 @@ export interface ServiceEvent {
 }
 
 /** `untilMs` applies to the start. Once there was a stream, a caller must not fail because a node restarts or dies. */
-export type FollowOptions = Pick<Policy, 'untilMs' | 'movesOn'>
+export type FollowOptions = Pick<Policy, 'signal' | 'untilMs' | 'movesOn'>
 
 /** Another node may have room for the stream, or the entries after its position. */
 const localRejections = ['too-many-streams', 'too-old']
@@ -42,9 +42,9 @@ const retryMs = { first: 200, most: 1_000 }
 export async function* follow(
   nodes: Nodes,
   next: () => Request,
-  signal: AbortSignal,
   options: FollowOptions = {},
 ): AsyncGenerator<ServiceEvent> {
+  const { signal } = options
   let policy: Policy = options
   for (let pauseMs = retryMs.first; ; ) {
     let rejections = 0
@@ -53,7 +53,7 @@ export async function* follow(
       ++rejections < Math.max(rejectionsMax, nodes.all.length)
         ? 'elsewhere'
         : 'done'
-    const response = await nodes.ask(next, { ...policy, signal, judge })
+    const response = await nodes.ask(next, { ...policy, judge })
     const { node, stream } = response
     if (stream === undefined) throw errorOf(response)
     let [isFirst, hasMajority] = [true, true]
@@ -76,7 +76,7 @@ export async function* follow(
     nodes.leave(node, 'its event stream has closed')
     if (isFirst && hasMajority) yield { event: 'missed', data: {}, id: undefined, node }
     if (hasMajority || !isFirst) pauseMs = retryMs.first
-    await pause(pauseMs, signal)
+    await pause(pauseMs, { signal })
     pauseMs = Math.min(2 * pauseMs, retryMs.most)
   }
 }

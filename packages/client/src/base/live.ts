@@ -1,6 +1,6 @@
 // Live values: each keeps the current result of a watch, for as long as it has subscribers.
 
-import { throwIfAborted } from './abort.ts'
+import { checkSignalOption, type SignalOptions, throwIfAborted } from './abort.ts'
 import { ServiceError } from './errors.ts'
 import { type Nodes, pause } from './nodes.ts'
 import type { Request } from './request.ts'
@@ -82,13 +82,18 @@ export class LiveValues {
   }
 
   /** See `Connection.sync`. */
-  async sync(signal?: AbortSignal): Promise<void> {
+  async sync(options: SignalOptions = {}): Promise<void> {
+    checkSignalOption(options)
+    const { signal } = options
     throwIfAborted(signal)
     const nodes = this.#nodes
     const end = new AbortController()
     signal?.addEventListener('abort', () => end.abort(), { signal: end.signal })
     const synced = Promise.all(Array.from(this.#subscribed, (value) => value.sync()))
-    const isSynced = await Promise.race([synced, pause(nodes.deadlineMs + nodes.extensionMs, end.signal)])
+    const isSynced = await Promise.race([
+      synced,
+      pause(nodes.deadlineMs + nodes.extensionMs, { signal: end.signal }),
+    ])
     end.abort()
     throwIfAborted(signal)
     if (nodes.closed.aborted) throw new ServiceError('unavailable', 'The client was closed')
@@ -180,9 +185,9 @@ class LiveValue implements Live<unknown> {
       if (requests++ > 0) markLost()
       return { ...request, call: { ...request.call, position } }
     }
-    const options = { position: this.#position, untilMs: Number.POSITIVE_INFINITY, movesOn: true }
+    const options = { signal, position: this.#position, untilMs: Number.POSITIVE_INFINITY, movesOn: true }
     try {
-      for await (const batch of readBatches(this.#source, next, signal, options)) {
+      for await (const batch of readBatches(this.#source, next, options)) {
         throwIfAborted(signal)
         if (batch === null) continue
         clearTimeout(timer)
@@ -197,7 +202,7 @@ class LiveValue implements Live<unknown> {
         cause instanceof ServiceError ? cause : new ServiceError('unexpected-response', `${cause}`, { cause })
       this.#accept({ ...empty, error }, undefined)
       if (nodes.closed.aborted) return
-      await pause(this.#retryMs, signal)
+      await pause(this.#retryMs, { signal })
       if (signal.aborted) return
       this.#retryMs = Math.min(2 * this.#retryMs, retryMs.most)
       this.open()

@@ -154,8 +154,7 @@ for (const trouble of ['stalls', 'resets a connection'])
     const warnings: string[] = []
     const node = new Node(await listen(server), { warn: (line) => warnings.push(line) })
     const timeouts = { responseTimeoutMs: 60_000, limitMs: 60_000, silenceMs: 60_000 }
-    const send = () =>
-      node.send({ method: 'POST', path: '/queries/a', body: '', call: {} }, timeouts, undefined)
+    const send = () => node.send({ method: 'POST', path: '/queries/a', body: '', call: {} }, timeouts)
     try {
       // A client reconnects when a call is slow, and later gives that call up.
       const abandoned = Array.from({ length: isStalling ? 8 : 0 }, () => {

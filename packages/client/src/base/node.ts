@@ -3,6 +3,7 @@
 
 import { TransientMap } from '@quorate/lease/internal'
 import { openTransport } from '#transport'
+import { checkSignalOption, type SignalOptions } from './abort.ts'
 import { Attempt, type Attempts, type Timeouts } from './attempt.ts'
 import { type CredentialOptions, Credentials } from './credentials.ts'
 import { isFromNode, isUnavailable } from './errors.ts'
@@ -71,12 +72,14 @@ export class Node {
 
   /** Makes one attempt with a fixed timeout. */
   attempt(request: NodeRequest): Promise<NodeResponse | NoResponse> {
+    checkSignalOption(request)
     const { responseTimeoutMs, signal } = request
-    const attempt = this.send(
-      request,
-      { responseTimeoutMs, limitMs: responseTimeoutMs, silenceMs: defaultSilenceMs },
+    const attempt = this.send(request, {
+      responseTimeoutMs,
+      limitMs: responseTimeoutMs,
+      silenceMs: defaultSilenceMs,
       signal,
-    )
+    })
     return attempt.outcome.then((outcome) => {
       if (outcome instanceof NoResponse) attempt.abort(outcome.message)
       return outcome
@@ -84,8 +87,9 @@ export class Node {
   }
 
   /** Starts an attempt. If its outcome is `Silence`, the caller must abort it some time. */
-  send(request: Request, timeouts: Timeouts, signal: AbortSignal | undefined): Attempt {
-    const attempt = new Attempt(request, timeouts, signal, this.#attempts)
+  send(request: Request, options: Timeouts & SignalOptions): Attempt {
+    checkSignalOption(options)
+    const attempt = new Attempt(request, options, options.signal, this.#attempts)
     this.#dispatch(attempt)
     return attempt
   }

@@ -2,6 +2,7 @@
 // and then the next. So each request must be harmless when it is applied twice, or go through `ExactlyOnce`.
 
 import { allowManyListeners } from '@quorate/lease/internal'
+import { checkSignalOption, type SignalOptions } from './abort.ts'
 import { Silence, type Timeouts } from './attempt.ts'
 import { Credentials } from './credentials.ts'
 import { checkDuration } from './encode.ts'
@@ -153,6 +154,7 @@ export class Nodes {
    * leads to something else
    */
   async ask(next: Request | NextRequest, policy: Policy = {}): Promise<FinalResponse> {
+    checkSignalOption(policy)
     const { signal } = policy
     let request = typeof next === 'function' ? await next(false) : next
     const holdMs = request.call?.holdMs ?? 0
@@ -211,11 +213,14 @@ export class Nodes {
     // A call without a deadline must not stay for ever at a node on which it is stuck.
     const leftMs = Math.min(endMs - performance.now() - (request.call?.holdMs ?? 0), this.deadlineMs)
     const limitMs = Math.max(responseTimeoutMs, leftMs)
-    const attempt = node.send(
-      request,
-      { responseTimeoutMs, limitMs, silenceMs: this.silenceMs, isUrgent, movesOn },
+    const attempt = node.send(request, {
+      responseTimeoutMs,
+      limitMs,
+      silenceMs: this.silenceMs,
+      isUrgent,
+      movesOn,
       signal,
-    )
+    })
     if (retries === undefined) return { node, attempt, result: await attempt.outcome }
     const ended = await Promise.race([
       retries.late,
@@ -270,7 +275,7 @@ export class Nodes {
   /** Pauses after each round. */
   async #pause(rounds: number, { next, late }: Retries, signal: AbortSignal | undefined): Promise<void> {
     const ms = Math.min(pauseMs.first * 2 ** (rounds - 1), next === null ? pauseMs.most : pauseMs.searching)
-    if (Number.isInteger(rounds)) await Promise.race([late, pause(ms, signal)])
+    if (Number.isInteger(rounds)) await Promise.race([late, pause(ms, { signal })])
   }
 
   readonly #reportWait = (): void =>
@@ -321,7 +326,9 @@ function renewCredentials({ node, attempt: { credentials: used }, result }: Ende
 }
 
 /** Resolves after `ms`, or earlier when the signal fires. */
-export function pause(ms: number, signal?: AbortSignal): Promise<void> {
+export function pause(ms: number, options: SignalOptions = {}): Promise<void> {
+  checkSignalOption(options)
+  const { signal } = options
   if (signal?.aborted) return Promise.resolve()
   return new Promise((resolve) => {
     const end = (): void => {

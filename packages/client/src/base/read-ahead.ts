@@ -13,7 +13,7 @@ const unreadMax = 10_000
  */
 export async function* readAhead(
   open: (signal: AbortSignal) => AsyncIterable<string | null>,
-  signal: AbortSignal,
+  signal: AbortSignal | undefined,
 ): AsyncGenerator<string | null, void> {
   const reading = new Lease({ signal })
   const unread = new Set<string | null>()

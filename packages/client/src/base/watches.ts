@@ -1,6 +1,6 @@
 // Watches and events as their callers see them: whole commands, in order, across any number of connections.
 
-import { throwIfAborted } from './abort.ts'
+import { checkSignalOption, throwIfAborted } from './abort.ts'
 import { type FollowOptions, follow } from './event-stream.ts'
 import type { Nodes } from './nodes.ts'
 import type { Request } from './request.ts'
@@ -68,16 +68,18 @@ export interface Source {
 }
 
 export const watch = (source: Source, input: unknown, options: WatchOptions = {}): Stream<unknown> =>
-  toStream((signal) => readWatch(source, input, options, signal), options.signal)
+  toStream((signal) => readWatch(source, input, options, signal), options)
 
 export const events = (source: Source, options: StreamOptions = {}): Stream<unknown> =>
-  toStream((signal) => readEvents(source, signal), options.signal)
+  toStream((signal) => readEvents(source, signal), options)
 
 /** @param read yields one extra value first, when the stream has started */
 function toStream<Value>(
   read: (signal: AbortSignal) => AsyncGenerator<Value, void>,
-  given: AbortSignal | undefined,
+  options: StreamOptions,
 ): Stream<Value> {
+  checkSignalOption(options)
+  const given = options.signal
   // A generator queues `return` behind a pending `next`. So only an abort closes a quiet stream.
   const stop = new AbortController()
   const forward = (): void => stop.abort(given?.reason)
@@ -112,7 +114,9 @@ function toStream<Value>(
 }
 
 async function* readEvents(source: Source, signal: AbortSignal): AsyncGenerator<unknown, void> {
-  for await (const batch of readBatches(source, (position) => source.request(undefined, position), signal)) {
+  for await (const batch of readBatches(source, (position) => source.request(undefined, position), {
+    signal,
+  })) {
     // Only with its first position can the stream resume after a lost connection.
     if (batch?.isWhole) yield
     for (const { data } of batch?.items ?? []) yield data
@@ -131,7 +135,7 @@ async function* readWatch(
   let hasStarted = false
   const request = (position: string | undefined): Request =>
     source.request(resume && last?.items[0]?.name === 'item' ? resume(last.items[0].data) : input, position)
-  for await (const batch of readBatches(source, request, signal)) {
+  for await (const batch of readBatches(source, request, { signal })) {
     if (!hasStarted) yield
     hasStarted = true
     if (batch === null) continue
@@ -164,12 +168,13 @@ function trackKeys(keys: Set<string>, rows: readonly Change[], isWhole: boolean)
 export async function* readBatches(
   { nodes, codec }: Pick<Source, 'nodes' | 'codec'>,
   request: (position: string | undefined) => Request,
-  signal: AbortSignal,
-  { position, ...options }: FollowOptions & { position?: string | undefined } = {},
+  options: FollowOptions & { position?: string | undefined } = {},
 ): AsyncGenerator<Batch | null, void> {
+  checkSignalOption(options)
+  let { position } = options
   const items: Item[] = []
   let isWhole = false
-  for await (const { event, data, id, node } of follow(nodes, () => request(position), signal, options)) {
+  for await (const { event, data, id, node } of follow(nodes, () => request(position), options)) {
     const { url } = node
     if (event === 'open' || event === 'start-over') {
       items.length = 0

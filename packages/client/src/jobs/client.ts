@@ -1,5 +1,7 @@
 // The client of the job service. It uses the service only through HTTP.
 
+import { Lease } from '@quorate/lease'
+import { checkSignalOption, type SignalOptions } from '../base/abort.ts'
 import { type InputOf, ServiceCalls } from '../base/calls.ts'
 import { type ChangeOptions, orNull } from '../base/conditions.ts'
 import { encodeJson } from '../base/encode.ts'
@@ -15,7 +17,7 @@ import type {
   RunInfo,
   Schedule,
 } from '../types.ts'
-import { type Handler, type JobCalls, performWork } from './work.ts'
+import { checkHandlers, type Handler, type JobCalls, performWork } from './work.ts'
 
 export interface PutJobOptions extends ChangeOptions {
   /** Also pauses or resumes the job. Default: a new job is not paused, and an existing one stays as it is. */
@@ -55,6 +57,8 @@ const toStored = (spec: JobSpec): JobSpec => JSON.parse(encodeJson(spec) ?? 'nul
 export class JobClient implements AsyncDisposable {
   readonly #calls: JobCalls
   readonly #options: ClientOptions
+  /** Ends when the client is closed. */
+  readonly #open = new Lease({})
 
   /** @throws {TypeError} an entry of `urls` is not a URL */
   constructor(options: ClientOptions) {
@@ -152,9 +156,9 @@ export class JobClient implements AsyncDisposable {
    * @throws {ServiceError} `not-found`
    * @throws the signal's reason, when the signal fires
    */
-  async *follow(run: number, signal: AbortSignal = new AbortController().signal): AsyncGenerator<RunEvent> {
+  async *follow(run: number, options: SignalOptions = {}): AsyncGenerator<RunEvent> {
     let from = 0
-    for await (const { value } of this.#calls.stream('output', () => ({ run, from }), signal)) {
+    for await (const { value } of this.#calls.stream('output', () => ({ run, from }), options)) {
       if (value === null) continue
       if (value.type === 'end') {
         yield value
@@ -178,27 +182,37 @@ export class JobClient implements AsyncDisposable {
    *
    * @throws the signal's reason, when the signal fires
    */
-  async *changes(signal: AbortSignal): AsyncGenerator<readonly string[]> {
-    for await (const { value } of this.#calls.stream('changes', () => undefined, signal)) yield value ?? []
+  async *changes(options: SignalOptions = {}): AsyncGenerator<readonly string[]> {
+    for await (const { value } of this.#calls.stream('changes', () => undefined, options)) yield value ?? []
   }
 
   /**
-   * Performs jobs with handlers in this process, until the signal fires. Then waits until the last run has finished.
+   * Performs jobs with handlers in this process, until the signal fires or the client is closed. Then waits until the
+   * last run has finished.
    *
    * ```ts
-   * await client.work({ 'send-mail': ({ input, signal }) => sendMail(input.to, { signal }) }, signal)
+   * await client.work({ 'send-mail': ({ input, signal }) => sendMail(input.to, { signal }) }, { signal })
    * ```
    *
    * The group gives each run to one of the applications that have its handler. If no node responds, the client tries
    * again without a timeout.
    */
-  work(handlers: Readonly<Record<string, Handler>>, signal: AbortSignal): Promise<void> {
+  async work(handlers: Readonly<Record<string, Handler>>, options: SignalOptions = {}): Promise<void> {
+    checkHandlers(handlers)
+    checkSignalOption(options)
     // Separate connections, because `performWork` may have to switch to a node that permits handlers.
     const calls = openCalls(this.#options)
-    return performWork(calls, handlers, signal).finally(() => calls.nodes.close())
+    const working = new Lease({ within: [this.#open], signal: options.signal })
+    try {
+      await performWork(calls, handlers, working.signal)
+    } finally {
+      working.dispose()
+      calls.nodes.close()
+    }
   }
 
   async close(): Promise<void> {
+    this.#open.end()
     this.#calls.nodes.close()
   }
 

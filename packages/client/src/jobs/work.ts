@@ -6,6 +6,7 @@
 
 import { Lease, RenewableLease } from '@quorate/lease'
 import type { ServiceCalls } from '../base/calls.ts'
+import { rejectField } from '../base/encode.ts'
 import { failureOf } from '../base/errors.ts'
 import type { Node } from '../base/node.ts'
 import { type FinalResponse, pause } from '../base/nodes.ts'
@@ -41,6 +42,14 @@ const outputMax = 10_000
 const judge = (rejection: FinalResponse) =>
   failureOf(rejection)?.code === 'run-ended' ? 'done' : 'elsewhere'
 
+/** @throws {ServiceError} `bad-request` */
+export function checkHandlers(handlers: Readonly<Record<string, Handler>>): void {
+  if (typeof handlers !== 'object' || handlers === null)
+    rejectField('handlers', 'be an object with a function for each name', handlers)
+  for (const [name, handler] of Object.entries(handlers))
+    if (typeof handler !== 'function') rejectField(`handlers.${name}`, 'be a function', handler)
+}
+
 /** Performs runs until the signal fires, and then waits until the last one has finished. */
 export async function performWork(
   calls: JobCalls,
@@ -48,10 +57,10 @@ export async function performWork(
   signal: AbortSignal,
 ): Promise<void> {
   const input = { handlers: Object.keys(handlers) }
-  const retry = { untilMs: Number.POSITIVE_INFINITY }
+  const retry = { signal, untilMs: Number.POSITIVE_INFINITY }
   const workers = new Map<RunWorker, Promise<unknown>>()
   try {
-    for await (const { value, node } of calls.stream('attempts', () => input, signal, retry)) {
+    for await (const { value, node } of calls.stream('attempts', () => input, retry)) {
       if (value?.type === 'stop')
         for (const worker of workers.keys())
           if (worker.run.run === value.run) worker.abort(new Error('The run was stopped'))
@@ -117,7 +126,9 @@ class RunWorker {
     const finished = new AbortController()
     const called = this.#call(handler, signal).finally(() => finished.abort())
     while (!finished.signal.aborted && !lease.signal.aborted) {
-      await pause(Math.max(Math.min(this.#leaseMs / 4, renewalMs.usual), renewalMs.least), finished.signal)
+      await pause(Math.max(Math.min(this.#leaseMs / 4, renewalMs.usual), renewalMs.least), {
+        signal: finished.signal,
+      })
       if (!finished.signal.aborted) await this.#send()
     }
     const outcome = await called

@@ -1,5 +1,6 @@
 // The client of the lock service. It opens sessions, and has the functions that need no session.
 
+import { checkSignalOption, type SignalOptions } from '../base/abort.ts'
 import { ServiceCalls } from '../base/calls.ts'
 import { warnProcess } from '../base/node.ts'
 import { type ClientOptions, Nodes } from '../base/nodes.ts'
@@ -76,9 +77,10 @@ export class LockClient implements AsyncDisposable {
    *
    * @throws the signal's reason
    */
-  async *observe(election: string, signal?: AbortSignal): AsyncGenerator<RequestInfo | null> {
+  async *observe(election: string, options: SignalOptions = {}): AsyncGenerator<RequestInfo | null> {
+    checkSignalOption(options)
     let before: string | undefined
-    for await (const { holders } of changes(this.#calls, election, signal)) {
+    for await (const { holders } of changes(this.#calls, election, options.signal)) {
       const leader = holders[0] ?? null
       const text = JSON.stringify(leader)
       if (text !== before) yield leader
@@ -105,8 +107,9 @@ export class LockClient implements AsyncDisposable {
    *
    * @throws the signal's reason, when the signal fires
    */
-  watch(prefix: string, signal: AbortSignal): AsyncGenerator<LockInfo> {
-    return watch(this.#calls, prefix, signal)
+  watch(prefix: string, options: SignalOptions = {}): AsyncGenerator<LockInfo> {
+    checkSignalOption(options)
+    return watch(this.#calls, prefix, options.signal)
   }
 
   /**
@@ -121,9 +124,11 @@ export class LockClient implements AsyncDisposable {
   /**
    * Closes all sessions, which releases their locks.
    *
-   * @param signal when it fires, the client stops trying. Sessions that are still open then expire automatically
+   * When the signal fires, the client stops trying. Sessions that are still open then expire automatically.
    */
-  async close(signal?: AbortSignal): Promise<void> {
+  async close(options: SignalOptions = {}): Promise<void> {
+    checkSignalOption(options)
+    const { signal } = options
     const stop = (): void => this.#calls.nodes.close()
     if (signal?.aborted) stop()
     else signal?.addEventListener('abort', stop)

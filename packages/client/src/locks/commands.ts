@@ -112,7 +112,7 @@ export class Commands {
     const finish = (): void => done.abort()
     // Only a closed client throws, and its session expires.
     this.cancel(id, true).then(finish, finish)
-    await pause(this.calls.nodes.deadlineMs, done.signal)
+    await pause(this.calls.nodes.deadlineMs, { signal: done.signal })
   }
 
   /** Ends the lease if the error says that the session has ended. Returns the error. */

@@ -33,7 +33,7 @@ export async function keepAlive(
   try {
     for (let { sentAtMs, ttlMs } = opening; ; onTtl(ttlMs)) {
       const safeMs = Math.max(1, ttlMs - opening.graceMs)
-      await pause(renewalDelayMs(sentAtMs, safeMs, true), signal)
+      await pause(renewalDelayMs(sentAtMs, safeMs, true), { signal })
       // An ended lease is not renewed. Its locks would stay blocked for longer, although nobody uses them.
       const policy = { signal, untilMs: Number.POSITIVE_INFINITY, isUrgent: true, judge }
       const response = await calls.nodes.ask(request, { ...policy, dueMs: sentAtMs + safeMs })

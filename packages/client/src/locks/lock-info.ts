@@ -22,13 +22,14 @@ export async function* changes(
 export async function* watch(
   calls: LockCalls,
   prefix: string,
-  signal: AbortSignal,
+  signal?: AbortSignal,
 ): AsyncGenerator<LockInfo> {
   const seen = new Set<string>()
   // A watch that has started survives a dead host.
   const retry = { signal, untilMs: Number.POSITIVE_INFINITY }
   async function* readNames(end: AbortSignal): AsyncGenerator<string | null> {
-    for await (const { value } of calls.stream('changes', () => ({ prefix }), end)) yield* value ?? [null]
+    for await (const { value } of calls.stream('changes', () => ({ prefix }), { signal: end }))
+      yield* value ?? [null]
   }
   for await (const changed of readAhead(readNames, signal)) {
     if (changed === null) for await (const { lock } of calls.list('list', { prefix }, retry)) seen.add(lock)

@@ -38,7 +38,7 @@ export class LossWatcher {
     for (let hasFailed = false; !lease.signal.aborted; ) {
       try {
         if (hasFailed) await this.#look()
-        for await (const { value } of calls.stream('losses', () => ({ session }), lease.signal)) {
+        for await (const { value } of calls.stream('losses', () => ({ session }), { signal: lease.signal })) {
           if (value?.type === 'lost') this.#lose(value.id)
           else if (value?.type === 'session-ended')
             lease.end(new ServiceError('session-ended', `The group has closed the session: ${value.reason}`))
@@ -48,7 +48,7 @@ export class LossWatcher {
         if (!(error instanceof ServiceError)) throw error
         // For example, the nodes serve too many streams already, or a proxy lets none through.
         hasFailed = true
-        await pause(retryMs, lease.signal)
+        await pause(retryMs, { signal: lease.signal })
       }
     }
   }

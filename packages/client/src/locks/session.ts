@@ -2,6 +2,7 @@
 
 import { RenewableLease } from '@quorate/lease'
 import { describeApplication } from '#transport'
+import { checkSignalOption } from '../base/abort.ts'
 import type { ResultOf } from '../base/calls.ts'
 import { checkDuration } from '../base/encode.ts'
 import { ServiceError } from '../base/errors.ts'
@@ -79,6 +80,7 @@ export class Session implements AsyncDisposable {
     options: SessionOptions,
     warn: (message: string) => void,
   ): Promise<Session> {
+    checkSignalOption(options)
     const { graceMs: _, signal, application = describeApplication(), ...body } = options
     checkDuration('graceMs', options.graceMs ?? 0)
     let id = ''
@@ -148,6 +150,7 @@ export class Session implements AsyncDisposable {
    * @throws the signal's reason
    */
   async acquire(wants: Want | readonly Want[], options: AcquireOptions = {}): Promise<Lock> {
+    checkSignalOption(options)
     const lock = await this.#acquire(wants, options)
     if (lock !== null) return lock
     throw new ServiceError('timeout', `${inWords(wants)} could not be acquired within ${options.waitMs} ms`, {
@@ -156,11 +159,12 @@ export class Session implements AsyncDisposable {
   }
 
   /** Acquires locks without waiting. Returns `null` if they cannot all be granted immediately. */
-  tryAcquire(
+  async tryAcquire(
     wants: Want | readonly Want[],
     options: Omit<AcquireOptions, 'waitMs'> = {},
   ): Promise<Lock | null> {
-    return this.#acquire(wants, { ...options, waitMs: 0 })
+    checkSignalOption(options)
+    return await this.#acquire(wants, { ...options, waitMs: 0 })
   }
 
   /**
@@ -171,8 +175,9 @@ export class Session implements AsyncDisposable {
    * @param value what observers see, for example the leader's address
    * @throws as `acquire`
    */
-  campaign(election: string, value: string, options: CampaignOptions = {}): Promise<Lock> {
-    return this.acquire(election, { ...options, value })
+  async campaign(election: string, value: string, options: CampaignOptions = {}): Promise<Lock> {
+    checkSignalOption(options)
+    return await this.acquire(election, { ...options, value })
   }
 
   /** Releases all locks, and fires their signals. If no node responds, the session expires automatically. */

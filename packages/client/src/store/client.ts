@@ -1,5 +1,6 @@
 // The client of the configuration store. It uses the store only through HTTP.
 
+import { checkSignalOption, type SignalOptions } from '../base/abort.ts'
 import { type InputOf, type QueryOptions, ServiceCalls } from '../base/calls.ts'
 import { type ChangeOptions, orNull } from '../base/conditions.ts'
 import { inDoubt, ServiceError } from '../base/errors.ts'
@@ -174,8 +175,9 @@ export class StoreClient implements AsyncDisposable {
    *   `too-many-streams`: no node has room for another watch
    * @throws the signal's reason, when the signal fires
    */
-  watch(prefix: string, signal: AbortSignal): AsyncGenerator<KeyChange> {
-    return watchKeys(this.#calls, prefix, signal)
+  watch(prefix: string, options: SignalOptions = {}): AsyncGenerator<KeyChange> {
+    checkSignalOption(options)
+    return watchKeys(this.#calls, prefix, options.signal)
   }
 
   /**
@@ -189,7 +191,7 @@ export class StoreClient implements AsyncDisposable {
     handler: (changes: TrackedChanges) => void,
     failed: (error: Error) => void,
   ): Promise<TrackedKeys> {
-    const watch = (stop: AbortSignal) => this.watch(prefix, stop)
+    const watch = (signal: AbortSignal) => this.watch(prefix, { signal })
     return trackKeys(watch, this.#closing.signal, handler, failed)
   }
 

@@ -20,11 +20,11 @@ const identify = ({ key, keyBase64 }: KeyName): string =>
 export async function* watchKeys(
   calls: ServiceCalls<StoreOperations>,
   prefix: string,
-  signal: AbortSignal,
+  signal?: AbortSignal,
 ): AsyncGenerator<KeyChange> {
   /** The keys that exist, as far as the caller knows. */
   const known = new Map<string, KeyName>()
-  const retry: { signal: AbortSignal; untilMs?: number } = { signal }
+  const retry: { signal: AbortSignal | undefined; untilMs?: number } = { signal }
 
   async function* startOver(): AsyncGenerator<KeyChange> {
     const gone = new Map(known)
@@ -39,7 +39,7 @@ export async function* watchKeys(
     }
     for (const name of gone.values()) yield { type: 'delete', ...name, revision: after }
     // A value has only whole transactions, so the next stream can start exactly after its last change.
-    for await (const { value } of calls.stream('changes', () => ({ prefix, after }), signal, retry))
+    for await (const { value } of calls.stream('changes', () => ({ prefix, after }), retry))
       for (const change of value ?? []) {
         after = change.revision
         yield change

@@ -1,5 +1,6 @@
 import { EventEmitter, once } from 'node:events'
 import { isDeepStrictEqual } from 'node:util'
+import { checkSignalOption } from '@quorate/lease/internal'
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import type { ConfigSource, SourceChanges, Tracking } from '../config-map.ts'
 import { ConfigError, type ConfigProblem, describeProblems, reportNew, spellChecker } from './problems.ts'
@@ -182,7 +183,9 @@ export class LiveConfig<T> implements AsyncDisposable {
    *
    * @throws {Error} the configuration was closed, or `signal` was aborted (throws its reason)
    */
-  async next({ signal }: { readonly signal?: AbortSignal } = {}): Promise<ConfigChange<T>> {
+  async next(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<ConfigChange<T>> {
+    checkSignalOption(options)
+    const { signal } = options
     const abort = (): never => {
       throw signal?.reason
     }

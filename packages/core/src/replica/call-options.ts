@@ -1,6 +1,7 @@
 // How long a call may take: until its deadline, or until its signal fires.
 
 import { inspect } from 'node:util'
+import { signalOptionProblem } from '@quorate/lease/internal'
 import { namesOf, unknownName } from '../check-options.ts'
 import { QuorateError } from '../errors.ts'
 import { type Caller, isCaller } from '../machine/caller.ts'
@@ -60,9 +61,10 @@ export function onGiveUp(
   return end
 }
 
-export function checkSignal(signal: unknown): void {
-  if (signal === undefined || signal instanceof AbortSignal) return
-  bad('signal must be an AbortSignal. If you have an AbortController, pass its .signal')
+/** Throws `BadOption` if `options` is no object or a bare signal, or if its `signal` is no signal. */
+export function checkSignalOption(options: Pick<CallOptions, 'signal'>): void {
+  const problem = signalOptionProblem(options)
+  if (problem !== null) bad(problem)
 }
 
 function bad(message: string): never {
@@ -75,12 +77,12 @@ const callNames = namesOf<CallOptions>({ deadlineMs: true, signal: true })
 export function checkCallOptions(call: CallOptions, known: readonly string[] = callNames): void {
   if (typeof call !== 'object' || call === null)
     bad(`The options of a call must be an object with ${known.join(' and ')} (got ${inspect(call)})`)
+  checkSignalOption(call)
   const problem = unknownName(Object.keys(call), known, 'option ')
   if (problem !== null) bad(`Options of a call: ${problem}`)
-  const { deadlineMs, signal } = call
+  const { deadlineMs } = call
   if (deadlineMs !== undefined && !(typeof deadlineMs === 'number' && deadlineMs >= 0))
     bad(`deadlineMs must be a number of milliseconds, at least 0 (got ${inspect(deadlineMs)})`)
-  checkSignal(signal)
 }
 
 const submitNames = namesOf<SubmitOptions>({

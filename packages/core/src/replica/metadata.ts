@@ -4,7 +4,7 @@ import { badOption, QuorateError } from '../errors.ts'
 import { frozenCopy } from '../machine/data/frozen-copy.ts'
 import { type MetadataChange, type MetadataOutcome, metadataLengthMax } from '../machine/metadata.ts'
 import type { Clock } from '../ports/clock.ts'
-import type { CallOptions } from './call-options.ts'
+import { type CallOptions, checkSignalOption } from './call-options.ts'
 
 interface MetadataOptions {
   readonly clock: Clock
@@ -55,6 +55,7 @@ export class Metadata {
    */
   async update<T>(key: string, change: (value: unknown) => T, call: CallOptions = {}): Promise<T> {
     if (typeof key !== 'string') badOption('replica.metadata.update: the key must be a string')
+    checkSignalOption(call)
     const { clock, encoded, barrier, submit } = this.#options
     const beganMs = clock.monotonicMs()
     const rest = (): CallOptions => ({

@@ -20,7 +20,7 @@ import type { Clock } from '../ports/clock.ts'
 import type { Storage } from '../ports/storage.ts'
 import type { Transport } from '../ports/transport.ts'
 import type { Force } from '../protocol/input.ts'
-import { checkSignal } from './call-options.ts'
+import { checkSignalOption } from './call-options.ts'
 import { type Changes, changeBounds, completeNumbers } from './change-bounds.ts'
 import { systemClock } from './clock.ts'
 import type { Overload } from './submissions.ts'
@@ -167,6 +167,7 @@ export function fail(message: string): never {
 export function checkOptions(options: ReplicaOptions): void {
   if (typeof options !== 'object' || options === null)
     fail(`pass an object with at least machine, group and transport (got ${inspect(options)})`)
+  checkSignalOption(options)
   failOnProblem('openReplica: ', unknownName(Object.keys(options), optionNames, 'option '))
   checkPorts(options)
   const { role = 'voter', policy = 'majority', overload = 'wait', guard = true } = options
@@ -174,7 +175,6 @@ export function checkOptions(options: ReplicaOptions): void {
   checkChoice('openReplica: policy', policy, ['majority', 'votequorum'])
   checkChoice('openReplica: overload', overload, ['wait', 'reject'])
   checkChoice('openReplica: guard', guard, [true, false])
-  checkSignal(options.signal)
   for (const name of ['votersMax', 'acceptHistory'] as const) {
     const { [name]: value = 1 } = options
     if (!Number.isSafeInteger(value) || value < 1)

@@ -13,7 +13,12 @@ import type { ReadonlyTable, TableChange } from '../machine/tables/table.ts'
 import type { ReplicaBounds } from '../model/limits-and-timeouts.ts'
 import type { Stored } from '../ports/storage.ts'
 import { notAFunction } from './call-errors.ts'
-import { type CallOptions, checkSubmitOptions, type SubmitOptions } from './call-options.ts'
+import {
+  type CallOptions,
+  checkSignalOption,
+  checkSubmitOptions,
+  type SubmitOptions,
+} from './call-options.ts'
 import type { Tunables } from './change-bounds.ts'
 import type { DrainOptions, ResumeOptions } from './drains.ts'
 import type { Term } from './effects/leadership.ts'
@@ -237,7 +242,13 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
     checkSubmitOptions(options)
     const submit: Commands<M> = submitters(this.#runtime, options, this.#view)
     const { deadlineMs, signal } = options
-    return { submit, read: (select, own) => this.read(select, { deadlineMs, signal, ...own }) }
+    return {
+      submit,
+      read: async (select, own = {}) => {
+        checkSignalOption(own)
+        return await this.read(select, { deadlineMs, signal, ...own })
+      },
+    }
   }
 
   read<T>(select: Selector<M, T>, call: CallOptions = {}): Promise<T> {

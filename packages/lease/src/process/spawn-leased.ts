@@ -3,6 +3,7 @@ import { randomUUID } from 'node:crypto'
 import { readdirSync, readFileSync } from 'node:fs'
 import { constants } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { checkSignalOption } from '../signal-option.ts'
 import { type Guarded, guard } from './guard.ts'
 
 /** Permission to do something for a limited time, for example a lock. */
@@ -57,15 +58,13 @@ const timeoutMsMax = 2 ** 31 - 1
  * @throws {LeasedProcessError} the lease expires too soon, or there is no guard
  * @throws the reason of the lease's signal, if that has fired
  */
-export function spawnLeased(
-  command: string,
-  args: readonly string[],
-  { lease, killAfterMs, detached = true, env = process.env, ...options }: LeasedOptions,
-): ChildProcess {
+export function spawnLeased(command: string, args: readonly string[], options: LeasedOptions): ChildProcess {
+  checkSignalOption(options)
+  const { lease, killAfterMs, detached = true, env = process.env, ...rest } = options
   const leased = begin(command, lease, killAfterMs)
   let child: ChildProcess | undefined
   try {
-    child = spawn(command, args, { ...options, detached, env: { ...env, QUORATE_LEASE: leased.mark } })
+    child = spawn(command, args, { ...rest, detached, env: { ...env, QUORATE_LEASE: leased.mark } })
     if (child.pid !== undefined) {
       const ended = leased.follow(child, detached ? -child.pid : child.pid)
       lease.waitUntil?.(ended)

@@ -9,6 +9,7 @@ import {
   type Storage,
   type Transport,
 } from '@quorate/core'
+import { checkSignalOption } from '@quorate/core/internal'
 import type { FileStorage } from '@quorate/storage'
 import { pino } from 'pino'
 import { Registry } from 'prom-client'
@@ -139,6 +140,7 @@ export async function openNode<M extends Machine>(
   service: Service<M>,
   options: NodeOptions,
 ): Promise<OpenNode<M>> {
+  checkSignalOption(options)
   const opened: Closable[] = []
   const closeAll = async (): Promise<void> => {
     const last = opened.pop()

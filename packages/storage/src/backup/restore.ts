@@ -16,6 +16,7 @@ import {
 import { dirname, join } from 'node:path'
 import { promisify, types } from 'node:util'
 import { QuorateError, type Storage } from '@quorate/core'
+import { checkSignalOption } from '@quorate/core/internal'
 import type { Entry, StorageWrite, Stored } from '@quorate/core/ports'
 import { type NewGroup, type NewGroupOptions, newGroup } from '@quorate/core/tools'
 import { listContents } from '../directory.ts'
@@ -37,6 +38,7 @@ export async function restore(
   options: NewGroupOptions,
   work: LongWork = {},
 ): Promise<NewGroup> {
+  checkSignalOption(work)
   checkOwners(path)
   const group = newGroup(stored, options)
   const before = namesIn(path)

@@ -6,6 +6,7 @@ import { existsSync } from 'node:fs'
 import { link, open, rename, rm } from 'node:fs/promises'
 import { basename, dirname, join, resolve } from 'node:path'
 import { QuorateError, type Replica } from '@quorate/core'
+import { checkSignalOption } from '@quorate/core/internal'
 import { encodeRecord, type Stored } from '@quorate/core/ports'
 import { endOf } from '@quorate/core/tools'
 import { isStorage } from '../directory.ts'
@@ -29,6 +30,7 @@ import { checkBackup, Damage } from './read-backup.ts'
  * @throws the signal's reason, if the signal interrupts the writing
  */
 export async function backUp(replica: Replica, file: string, work: LongWork = {}): Promise<BackupSummary> {
+  checkSignalOption(work)
   const { signal } = work
   const stored = await replica.capture({ signal })
   return writeBackup(resolve(file), encodeBackup(stored), work)
@@ -63,8 +65,10 @@ export interface BackupSummary {
 export async function writeBackup(
   file: string,
   blocks: AsyncIterable<Uint8Array>,
-  { progress, signal }: LongWork = {},
+  work: LongWork = {},
 ): Promise<BackupSummary> {
+  checkSignalOption(work)
+  const { progress, signal } = work
   checkFolder(dirname(file))
   checkAbsent(file)
   // The file gets its name only when it is complete and on disk. Until then, its name is random. A name with the

@@ -130,7 +130,7 @@ test('each kind of name has the same rules wherever it occurs', async ({ client,
       client.put(name, { handler: 'x' }),
       client.put('named', { handler: name }),
       client.put('named', { handler: 'x', after: name }),
-      client.work({ [name]: () => {} }, new AbortController().signal),
+      client.work({ [name]: () => {} }),
       group.node(1).replica.submit.put({ name, spec: yearly, condition: 'any', by: 'ann' }),
     ].map(codeOf)
     equal(await Promise.all(codes), [...Array(4).fill('bad-request'), 'invalid'], name)
@@ -290,7 +290,7 @@ test('an application finds a node that permits handlers, and performs jobs until
           signal.addEventListener('abort', () => reject(signal.reason))
         }),
     },
-    stop.signal,
+    { signal: stop.signal },
   )
   const runOnce = async (
     name: string,
@@ -323,7 +323,7 @@ test('if a handler logs more than is kept, the output of its run says how much w
   client,
 }) => {
   const stop = new AbortController()
-  const working = client.work({ talk: ({ log }) => log('x'.repeat(999_999)) }, stop.signal)
+  const working = client.work({ talk: ({ log }) => log('x'.repeat(999_999)) }, { signal: stop.signal })
   await client.put('talk', { handler: 'talk' })
   const [run = 0] = await client.run('talk')
   const parts = (await all(client.follow(run))).filter((event) => event.type === 'output')
@@ -457,7 +457,7 @@ test('a skipped run appears only in schedules that include its due time', async 
 
 test('`changes` yields the names of changed jobs', async ({ client }) => {
   const stop = new AbortController()
-  const changes = client.changes(stop.signal)
+  const changes = client.changes({ signal: stop.signal })
   equal((await changes.next()).value, [])
   await client.put('watched', yearly)
   // Changes by earlier tests may still be reported.
@@ -470,7 +470,7 @@ test('when a node gets other labels, `changes` reports that any job may have cha
   group,
 }) => {
   const stop = new AbortController()
-  const changes = client.changes(stop.signal)
+  const changes = client.changes({ signal: stop.signal })
   equal((await changes.next()).value, [])
   const { replica } = group.node(1)
   await replica.submit.announce({

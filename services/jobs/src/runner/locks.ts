@@ -66,7 +66,7 @@ export class RunLocks {
   }
 
   #hold({ run, job, spec }: AttemptInput, signal: AbortSignal, wait: boolean): Promise<HeldLock> {
-    return this.#holdLock(spec.lock as string, `run ${run} of ${job}`, signal, { wait })
+    return this.#holdLock(spec.lock as string, `run ${run} of ${job}`, { signal, wait })
   }
 
   #takeKept(input: AttemptInput): HeldLock | undefined {

@@ -62,7 +62,7 @@ test('a list of locks is sorted by name, and each change of a watched lock is se
   for await (const { lock } of client.list('seen/')) listed.push(lock)
   equal(listed, names)
   const controller = new AbortController()
-  const watched = client.watch('seen/11', controller.signal)
+  const watched = client.watch('seen/11', { signal: controller.signal })
   const next = async (): Promise<unknown[]> => {
     const { value } = await watched.next()
     return [value?.lock, value?.sharers]
@@ -90,7 +90,7 @@ test('a watch does not fall behind if a lock changes faster than the client can 
     webSocket: false,
   })
   let looks = 0
-  for await (const { lock } of client.watch('', new AbortController().signal)) {
+  for await (const { lock } of client.watch('')) {
     looks += 1
     if (lock === 'quiet') break
   }

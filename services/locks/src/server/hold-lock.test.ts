@@ -18,11 +18,11 @@ const never = new AbortController().signal
 
 /** Holds a lock with a session that outlasts the test, even on a busy host. */
 const hold = ({ nodes }: Context, nodeid: number, lock: string, signal = never): Promise<HeldLock> =>
-  lockHolder(nodes.node(nodeid).replica, 300_000)(lock, `test on node ${nodeid}`, signal)
+  lockHolder(nodes.node(nodeid).replica, 300_000)(lock, `test on node ${nodeid}`, { signal })
 
 /** Holds a lock with a session that needs renewals during the test. */
 const holdBriefly = (replica: LockNode['replica'], lock: string): Promise<HeldLock> =>
-  lockHolder(replica, 8_000)(lock, 'test', never)
+  lockHolder(replica, 8_000)(lock, 'test')
 
 /** Adds a test that waits for TTLs. It has its own nodes, on virtual time. */
 function testOnVirtualTime(
@@ -97,7 +97,7 @@ for (const [what, isApplied] of [
       },
     }
     const cutOff = { submit, status: replica.status, state: replica.state, subscribe: () => () => {} }
-    const waiting = lockHolder(cutOff as never, ttlMs)('g', 'test', never)
+    const waiting = lockHolder(cutOff as never, ttlMs)('g', 'test')
     match((await waiting.catch((error) => error)).message, 'cut off')
   })
 
@@ -117,7 +117,7 @@ test('a node stops waiting for a lock if its session expires while the node is p
       return () => {}
     },
   }
-  const waiting = lockHolder(paused as never, ttlMs)('j', 'test', never)
+  const waiting = lockHolder(paused as never, ttlMs)('j', 'test')
   match((await waiting.catch((error) => error)).message, 'cut off')
 })
 
@@ -153,7 +153,7 @@ testOnVirtualTime('a lock survives failed renewals, and slow ones', async (clust
       },
       subscribe: () => () => {},
     }
-    const { signal, release } = await lockHolder(disturbed as never, 15_000)(lock, 'test', never)
+    const { signal, release } = await lockHolder(disturbed as never, 15_000)(lock, 'test')
     await cluster.until('the third renewal', () => count >= 3 || signal.aborted)
     const isHeld = !signal.aborted
     release()

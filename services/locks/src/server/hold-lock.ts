@@ -4,6 +4,7 @@ import { randomUUID } from 'node:crypto'
 import { describeApplication, pause } from '@quorate/client/base'
 import { defaultGraceMs, renewalDelayMs } from '@quorate/client/shared'
 import { type HeldLease, Rejection } from '@quorate/core'
+import { checkSignalOption } from '@quorate/core/internal'
 import { RenewableLease } from '@quorate/lease'
 import type { LockReplica } from '../machine/machine.ts'
 import { clientOfNode, type SessionLease } from '../machine/sessions.ts'
@@ -26,13 +27,12 @@ export interface HeldLock extends HeldLease {
  * @param holder text that describes this holder to others
  * @throws {Rejection} `busy`: the lock is not free, and `options.wait` is false. Other codes: the lock service rejects
  * @throws {Error} the group could not be reached for too long
- * @throws the reason of `signal`, if it fires before this node has the lock
+ * @throws the reason of `options.signal`, if it fires before this node has the lock
  */
 export type HoldLock = (
   lock: string,
   holder: string,
-  signal: AbortSignal,
-  options?: { readonly wait: boolean },
+  options?: { readonly signal?: AbortSignal | undefined; readonly wait?: boolean },
 ) => Promise<HeldLock>
 
 /**
@@ -44,7 +44,9 @@ export type HoldLock = (
 export function lockHolder(replica: LockNode['replica'], ttlMs: number | null = null): HoldLock {
   const client = clientOfNode(replica.status.self.nodeid)
   const renewals = new Renewals(300, async (sessions) => replica.submit.keepAlive(sessions))
-  return async (lock, holder, signal, { wait } = { wait: true }) => {
+  return async (lock, holder, options = {}) => {
+    checkSignalOption(options)
+    const { signal = new AbortController().signal, wait = true } = options
     signal.throwIfAborted()
     const session = `${client}:${randomUUID()}`
     const openedAtMs = performance.now()
@@ -87,7 +89,7 @@ async function keepAlive(
   let sentAtMs = lease.expiresAtMs - firstTtlMs
   let isConfirmed = true
   for (let ttlMs = firstTtlMs; ; ) {
-    await pause(renewalDelayMs(sentAtMs, ttlMs - graceMs, isConfirmed), lease.signal)
+    await pause(renewalDelayMs(sentAtMs, ttlMs - graceMs, isConfirmed), { signal: lease.signal })
     if (lease.signal.aborted) return
     sentAtMs = performance.now()
     try {

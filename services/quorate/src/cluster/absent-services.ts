@@ -12,7 +12,11 @@ export async function listAbsentServices(
   { cluster }: ClusterClient,
   signal: AbortSignal,
 ): Promise<readonly AbsentService[] | null> {
-  for (const endMs = performance.now() + announcedMs; performance.now() < endMs; await pause(250, signal)) {
+  for (
+    const endMs = performance.now() + announcedMs;
+    performance.now() < endMs;
+    await pause(250, { signal })
+  ) {
     const services = await cluster.query.absentServices(undefined, { signal })
     if (services !== null) return services
   }

@@ -245,7 +245,7 @@ async function remove(client: ClusterClient, nodeid: number, killJobs: boolean, 
   const removal = await repeatWhileWaiting(submit, io).catch((error) => adviseUnmanaged(error, advice))
   // The others give up on a host after this time, and drop it from their lists.
   const endMs = wasPresent ? performance.now() + leavingMs - 2 * lookMs : Number.POSITIVE_INFINITY
-  for (const say = sayWaiting(io); ; await pause(lookMs, io.signal)) {
+  for (const say = sayWaiting(io); ; await pause(lookMs, { signal: io.signal })) {
     io.signal.throwIfAborted()
     const step = await findRemovalStep(client, nodeid, before.node === nodeid, io)
     if (step === null) return removal

@@ -42,7 +42,7 @@ export async function followRoster(
         options.log.warn(`This host cannot update its node list, and keeps trying: ${message}`)
       problem = message
     }
-    await pause(problem === '' ? intervalMs : retryMs, signal)
+    await pause(problem === '' ? intervalMs : retryMs, { signal })
   }
 }
 
@@ -100,7 +100,7 @@ class Follower {
     if (!isEmpty(findDue())) await reloadCorosync(this.#signal)
     for (let leftMs = retryMs; !isEmpty(findPending(due, this.#listed)); leftMs -= intervalMs) {
       if (leftMs <= 0) throw new Error('Corosync has not accepted the new corosync.conf. Its log says why')
-      await pause(intervalMs, this.#signal)
+      await pause(intervalMs, { signal: this.#signal })
     }
   }
 

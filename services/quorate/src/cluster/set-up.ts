@@ -220,7 +220,7 @@ export async function repeatWhileWaiting<Done extends object>(
     if (namesOwnRun(waitingFor))
       throw new CliError(1, plain(`This command would wait for its own job: ${waitingFor}. Add --kill-jobs`))
     say(waitingFor)
-    await pause(pauseMs, io.signal)
+    await pause(pauseMs, { signal: io.signal })
   }
 }
 
@@ -269,7 +269,7 @@ async function untilReady(client: ClusterClient, io: Io): Promise<void> {
     } else if (performance.now() > sayFromMs) say(`Waiting for this node. ${explainOutage(status)}`)
     if (performance.now() > endMs)
       throw new CliError(1, plain(`${explainOutage(status)}. Then repeat this command`))
-    await pause(lookMs, io.signal)
+    await pause(lookMs, { signal: io.signal })
     io.signal.throwIfAborted()
   }
 }
@@ -286,7 +286,11 @@ function explainOutage(status: Status | null): string {
 
 /** Waits for a moment until this host's node votes, and serves other hosts. */
 async function untilSettled(client: ClusterClient, io: Io): Promise<void> {
-  for (const endMs = performance.now() + voteMs; performance.now() < endMs; await pause(lookMs, io.signal)) {
+  for (
+    const endMs = performance.now() + voteMs;
+    performance.now() < endMs;
+    await pause(lookMs, { signal: io.signal })
+  ) {
     io.signal.throwIfAborted()
     const status = await client.status()
     const own = findOwn(status)

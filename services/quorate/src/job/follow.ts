@@ -26,7 +26,7 @@ export async function follow(client: JobClient, id: number, io: Io): Promise<num
     let ended: RunInfo | undefined
     // Start of a line whose rest has not arrived. `out` adds a line feed, which would split the line.
     let line = ''
-    for await (const event of client.follow(id, io.signal)) {
+    for await (const event of client.follow(id, { signal: io.signal })) {
       silence[Symbol.dispose]()
       if (event.type === 'end') {
         ended = event.run

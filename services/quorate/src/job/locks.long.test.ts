@@ -52,7 +52,7 @@ async function ended(context: Context, id: number): Promise<Run> {
 }
 
 const hold = ({ nodes }: Context, lock: string): Promise<HeldLock> =>
-  lockHolder(nodes.node(1).replica.part('locks'), 300_000)(lock, 'test', new AbortController().signal)
+  lockHolder(nodes.node(1).replica.part('locks'), 300_000)(lock, 'test')
 
 const untilWaiting = (context: Context, count: number) =>
   waitUntil(() => stateOf(context).locks.waiting === count)

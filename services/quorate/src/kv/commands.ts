@@ -85,7 +85,7 @@ export function kvCommands(cli: Command, io: Io): void {
         self,
         io,
         async (client) => {
-          for await (const change of client.watch(prefix, io.signal)) {
+          for await (const change of client.watch(prefix, { signal: io.signal })) {
             if (json) await io.out(JSON.stringify(change))
             else if (change.type !== 'current') await io.out(lineOf(change))
           }

@@ -116,7 +116,7 @@ export function lockCommands(cli: Command, io: Io): void {
         self,
         io,
         async (client) => {
-          for await (const lock of client.watch(prefix, io.signal))
+          for await (const lock of client.watch(prefix, { signal: io.signal }))
             await io.out(json ? JSON.stringify(lock) : lineOf(lock))
         },
         { role: 'reader', prefixes: { locks: [prefix] } },
@@ -156,7 +156,7 @@ export function lockCommands(cli: Command, io: Io): void {
             return campaign(client, { name, value, want: name, waitMs, ttlMs: ttl }, json, io)
           if (waitMs !== undefined || ttl !== undefined)
             throw new UsageError('elect takes --timeout and --ttl only with a VALUE.')
-          for await (const leader of client.observe(name, io.signal))
+          for await (const leader of client.observe(name, { signal: io.signal }))
             await io.out(json ? JSON.stringify(leader) : leaderText(leader))
         },
         { role: value === undefined ? 'reader' : 'client', prefixes: { locks: [name] } },

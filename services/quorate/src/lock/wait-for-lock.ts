@@ -106,6 +106,6 @@ async function retryUntil<T>(ask: () => Promise<T>, endMs: number, { signal, pro
       if (!isTemporary || performance.now() >= endMs) throw error
       if (error.code !== reported) problem(`Still waiting: ${error.message}`)
       reported = error.code
-      await pause(Math.min(retryMs, endMs - performance.now()), signal)
+      await pause(Math.min(retryMs, endMs - performance.now()), { signal })
     }
 }

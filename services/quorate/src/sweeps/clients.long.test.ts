@@ -72,7 +72,7 @@ const connect = ({ options, number }: Tools) => ({
 const storeCalls: Calls<StoreClient> = {
   async new(tools) {
     await using client = new StoreClient(connect(tools))
-    await first(client.watch('none', tools.signal))
+    await first(client.watch('none', { signal: tools.signal }))
   },
   get: ({ store, text }) => store.get(text('key')),
   list: ({ store, text }) => first(store.list(text('prefix'))),
@@ -85,7 +85,7 @@ const storeCalls: Calls<StoreClient> = {
   },
   deletePrefix: ({ store, text }) => store.deletePrefix(text('prefix')),
   compact: ({ store, number }) => store.compact(number('revision', 1)),
-  watch: ({ store, text, signal }) => first(store.watch(text('prefix'), signal)),
+  watch: ({ store, text, signal }) => first(store.watch(text('prefix'), { signal })),
   put: ({ store, text, number }) =>
     store.put(text('key'), text('value'), {
       condition: number('condition', 1),
@@ -113,7 +113,7 @@ const lockCalls: Calls<LockClient> = {
   list: ({ locks, text }) => first(locks.list(text('prefix'))),
   async watch({ locks, text, signal }) {
     const prefix = text('prefix lock')
-    const watch = locks.watch(prefix, signal)
+    const watch = locks.watch(prefix, { signal })
     // The watch yields nothing while no lock has the prefix.
     await Promise.race([watch.next(), stage.untilReceived(prefix, signal)])
   },
@@ -175,7 +175,7 @@ const jobCalls: Calls<JobClient> = {
     } satisfies All<Parameters<JobClient['schedule']>[0] & {}>),
   async work({ jobs, text, signal }) {
     const handler = text('handler handlers')
-    await Promise.race([jobs.work({ [handler]: () => {} }, signal), stage.untilReceived(handler, signal)])
+    await Promise.race([jobs.work({ [handler]: () => {} }, { signal }), stage.untilReceived(handler, signal)])
   },
 }
 

@@ -134,7 +134,7 @@ export class Neighbours {
           return new Promise((resolve) => end.addEventListener('abort', resolve))
         },
       },
-      end,
+      { signal: end },
     )
     this.#working.push(working.finally(() => client.close()))
     const [run] = await client.run(name)

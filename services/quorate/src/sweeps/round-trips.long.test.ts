@@ -37,7 +37,7 @@ type Trip = (text: string, clients: Clients) => Promise<readonly unknown[]>
 const trips: Readonly<Record<string, Trip>> = {
   async key(key, { store }) {
     await store.put(key, 'a')
-    const watch = store.watch(key, new AbortController().signal)
+    const watch = store.watch(key)
     const { value: change } = await watch.next()
     await watch.return(undefined)
     const found = [(await store.get(key))?.key, (await collect(store.list(key)))[0]?.key, change.key]

@@ -139,7 +139,10 @@ test("a client cannot control the terminal that shows a node's log", async () =>
     await using clients = new Clients(`${/listens on (\S+)/.exec(shown)?.[1]}`)
     const end = new AbortController()
     await clients.jobs.put(name, { handler: name })
-    const working = clients.jobs.work({ [name]: () => Promise.reject(new Error(evil)) }, end.signal)
+    const working = clients.jobs.work(
+      { [name]: () => Promise.reject(new Error(evil)) },
+      { signal: end.signal },
+    )
     await clients.jobs.run(name)
     await waitUntil(() => shown.includes('evil'))
     end.abort()

@@ -149,7 +149,7 @@ export class GroupSection implements Section, KeyFollower {
         // The replica reports itself why it cannot commit.
         if (error instanceof QuorateError && !isFault(error)) {
           this.#isOtherVersion = error.code === 'VersionTooOld' || error.code === 'VersionTooNew'
-          await pause(retryMs, signal)
+          await pause(retryMs, { signal })
           continue
         }
         this.#drop(found, error)
@@ -210,7 +210,7 @@ export class GroupSection implements Section, KeyFollower {
         if (this.#hasEnded || performance.now() >= untilMs) throw unconfirmed ?? error
       }
       before ??= this.#known
-      await pause(retryMs, this.#closing.signal)
+      await pause(retryMs, { signal: this.#closing.signal })
     }
   }
 

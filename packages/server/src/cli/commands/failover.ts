@@ -85,7 +85,7 @@ export class Failover implements AsyncDisposable {
   async #keepRenewing(firstPauseMs: number): Promise<void> {
     const { signal } = this.#stop
     for (let pauseMs = firstPauseMs; !signal.aborted; pauseMs = await this.#renew())
-      await pause(pauseMs, signal)
+      await pause(pauseMs, { signal })
   }
 
   /** Creates or renews the token. Returns the time until the next call, in milliseconds. */

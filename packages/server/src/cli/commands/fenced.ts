@@ -130,7 +130,7 @@ async function report(
         throw error
     }
     if (attempt === 1) shell.problem(`Waiting for Corosync to exclude node ${body.node} ...`)
-    await pause(retryMs, shell.signal)
+    await pause(retryMs, { signal: shell.signal })
     shell.signal.throwIfAborted()
   }
 }

@@ -95,7 +95,7 @@ async function change(client: GroupClient, order: Order, shell: Shell): Promise<
     const { nodes } = await client.status()
     const waiting = nodes.filter(({ node }) => response.waitingFor.includes(node))
     if (waiting.length > 0) await print(response, waiting.map(progressText).join('. '))
-    await pause(lookMs, shell.signal)
+    await pause(lookMs, { signal: shell.signal })
     shell.signal.throwIfAborted()
     // The node's log has an audit of each request, so a long transfer is followed in the status.
     const isBusy = waiting.some(({ state }) => state === 'catching-up')

@@ -136,7 +136,7 @@ async function followDrain(
     if (work === '') return
     if (performance.now() >= endMs)
       throw new CliError(1, `Node ${node} is still at work, and continues to drain. Wait, or stop that work`)
-    await pause(Math.min(lookMs, endMs - performance.now()), shell.signal)
+    await pause(Math.min(lookMs, endMs - performance.now()), { signal: shell.signal })
     shell.signal.throwIfAborted()
     // The drain is recorded, so an outage of the group only prolongs the wait.
     response = await client.admin.query.getDrain({ node }).catch((error) => {

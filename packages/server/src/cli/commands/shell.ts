@@ -76,12 +76,12 @@ export const closing = (client: Closable, { signal }: Io): AsyncDisposable => ({
     const hurry = (): void => void setTimeout(() => stop.abort(), closeMs).unref()
     if (signal.aborted) hurry()
     else signal.addEventListener('abort', hurry)
-    await client.close(stop.signal)
+    await client.close({ signal: stop.signal })
   },
 })
 
 export interface Closable {
-  close(signal: AbortSignal): Promise<void>
+  close(options: { readonly signal: AbortSignal }): Promise<void>
 }
 
 /** Returns the result of `work`, or throws the reason of `signal` as soon as it fires. */

@@ -62,7 +62,7 @@ export async function waitForSwitch({ admin }: GroupClient, shell: Shell, done: 
       ({ code }) => code === 'migration-failed' || code === 'upgrade-blocked',
     )
     if (problem) throw new CliError(1, plain(`${done}. ${problem.message}. ${problem.hint}.`))
-    await pause(lookMs, shell.signal)
+    await pause(lookMs, { signal: shell.signal })
     shell.signal.throwIfAborted()
     status = await admin.query.status()
   }

@@ -174,7 +174,7 @@ type Verb = 'install' | 'uninstall'
 async function checkRemainingVoters(verb: Verb, shell: Shell): Promise<Status | null> {
   if (readUnit(shell.name)?.['ActiveState'] !== 'active') return null
   await using client = connectOwnNode(shell)
-  for (const endMs = performance.now() + reportMs; ; await pause(250, shell.signal)) {
+  for (const endMs = performance.now() + reportMs; ; await pause(250, { signal: shell.signal })) {
     shell.signal.throwIfAborted()
     const status = await client.status().catch((error) => {
       // A node that keeps crashing must not prevent its own repair.

@@ -32,7 +32,7 @@ export async function restartService(shell: Shell): Promise<Start> {
   await execute('systemctl', 'reset-failed', `${name}.service`)
   await execute('systemctl', 'start', '--no-block', `${name}.service`)
   const say = withoutRepeats(shell.problem)
-  for (let progressMs = performance.now(); ; await pause(lookMs, signal)) {
+  for (let progressMs = performance.now(); ; await pause(lookMs, { signal })) {
     signal.throwIfAborted()
     const { ActiveState: state, SubState: step, NRestarts, StatusText: text = '', Job } = readUnit(name) ?? {}
     if (state === 'active' && NRestarts === '0') return { state: 'ready' }

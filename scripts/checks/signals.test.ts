@@ -1,0 +1,125 @@
+// Every public call takes its signal as `{ signal }`, as the calls of Node.js do, and rejects any other form.
+
+import { setImmediate } from 'node:timers/promises'
+import { connect, downloadBackup, JobClient, LockClient, StoreClient } from '@quorate/client'
+import { Nodes, pause, readBatches, ServiceCalls, typedJson } from '@quorate/client/base'
+import { liveConfig, MemoryMap } from '@quorate/cmap-config'
+import { openReplica } from '@quorate/core'
+import { Lease } from '@quorate/lease'
+import { spawnLeased } from '@quorate/lease/process'
+import { lockHolder, lockService } from '@quorate/locks'
+import { DevGroup, openNode } from '@quorate/server'
+import { backUp, restore, writeBackup } from '@quorate/storage'
+import { test } from 'uvu'
+import { equal } from 'uvu/assert'
+import { z } from 'zod'
+import { iterateChanges } from '../../packages/cmap-config/src/changes.ts'
+import { hangLimitMs } from '../../test/support/wait-until.ts'
+import { findSignalCalls } from './public-calls.ts'
+
+const { bare, inOptions } = findSignalCalls()
+
+/** The calls without a case, each with the reason. */
+const exempt = {
+  'Cmap.changes': 'needs a daemon, and shares its code with ConfigMap.changes',
+  'ClusterNode.spawn': 'passes its options to Node.js',
+  'Session.open': 'is LockClient.openSession',
+  'VoteLock.take': 'only the replica calls this port',
+}
+
+/** Stands for an argument that a call must not use before it has checked its options. */
+const unused = undefined as never
+
+test('no public call takes a bare signal', () => {
+  equal([...bare], [])
+})
+
+test('each call with the option signal rejects other forms, and shows the right one', async () => {
+  const group = await DevGroup.open(lockService, { log: null, limits: { deadlineMs: hangLimitMs } })
+  await using _ = { [Symbol.asyncDispose]: () => group.close() }
+  const { replica } = group.node(1)
+  const client = { urls: [group.url(1)], responseTimeoutMs: hangLimitMs, deadlineMs: hangLimitMs }
+  await using locks = new LockClient(client)
+  await using jobs = new JobClient(client)
+  await using store = new StoreClient(client)
+  await using connection = connect(client.urls)
+  const session = await locks.openSession()
+  const nodes = new Nodes(client.urls, client)
+  const calls = new ServiceCalls(nodes)
+  const map = new MemoryMap()
+  await using config = await liveConfig({ map, prefix: 'a', schema: z.object({}) })
+
+  const cases: Record<string, (options: never) => unknown> = {
+    'AdminClient.events': (options) => connection.events(options),
+    'BoundReplica.read': (options) => replica.with({}).read(() => 0, options),
+    'ConfigMap.changes': (options) => iterateChanges(map, unused, { prefix: '' }, options),
+    'Connection.sync': (options) => connection.sync(options),
+    HoldLock: (options) => lockHolder(replica)('a', 'me', options),
+    'JobClient.changes': (options) => jobs.changes(options).next(),
+    'JobClient.follow': (options) => jobs.follow(1, options).next(),
+    'JobClient.work': (options) => jobs.work({ task() {} }, options),
+    Lease: (options) => new Lease(options),
+    'LiveConfig.next': (options) => config.next(options),
+    'LockClient.close': (options) => locks.close(options),
+    'LockClient.observe': (options) => locks.observe('a', options).next(),
+    'LockClient.openSession': (options) => locks.openSession(options),
+    'LockClient.watch': (options) => locks.watch('', options),
+    'Metadata.update': (options) => replica.metadata.update('a', () => 1, options),
+    'Node.attempt': (options) => nodes.current.attempt(options),
+    'Node.send': (options) => nodes.current.send(unused, options),
+    'Nodes.ask': (options) => nodes.ask(unused, options),
+    'Replica.barrier': (options) => replica.barrier(options),
+    'Replica.capture': (options) => replica.capture(options),
+    'Replica.changeVoters': (options) => replica.changeVoters(options),
+    'Replica.drain': (options) => replica.drain(options),
+    'Replica.holdUpgrades': (options) => replica.holdUpgrades(options),
+    'Replica.once': (options) => replica.once('warning', options),
+    'Replica.probe': (options) => replica.probe(options),
+    'Replica.read': (options) => replica.read(() => 0, options),
+    'Replica.ready': (options) => replica.ready(options),
+    'Replica.releaseUpgrades': (options) => replica.releaseUpgrades(options),
+    'Replica.resume': (options) => replica.resume(options),
+    'Replica.with': (options) => replica.with(options),
+    'ServiceCalls.events': (options) => calls.events(options),
+    'ServiceCalls.list': (options) => calls.list('a', {}, options).next(),
+    'ServiceCalls.pages': (options) => calls.pages('a', {}, options).next(),
+    'ServiceCalls.query': (options) => calls.query('a', {}, options),
+    'ServiceCalls.stream': (options) => calls.stream('a', unused, options).next(),
+    'ServiceCalls.submit': (options) => calls.submit('a', {}, options),
+    'ServiceCalls.watch': (options) => calls.watch('a', {}, options),
+    'Session.acquire': (options) => session.acquire('a', options),
+    'Session.campaign': (options) => session.campaign('a', 'me', options),
+    'Session.tryAcquire': (options) => session.tryAcquire('a', options),
+    'StoreClient.watch': (options) => store.watch('', options),
+    backUp: (options) => backUp(unused, unused, options),
+    downloadBackup: (options) => downloadBackup(options).next(),
+    openNode: (options) => openNode(lockService, options),
+    openReplica: (options) => openReplica(options),
+    pause: (options) => pause(0, options),
+    readBatches: (options) => readBatches({ nodes, codec: typedJson }, unused, options).next(),
+    restore: (options) => restore(unused, unused, unused, options),
+    spawnLeased: (options) => spawnLeased(unused, [], options),
+    writeBackup: (options) => writeBackup(unused, unused, options),
+  }
+  equal(Object.keys({ ...cases, ...exempt }).sort(), [...inOptions].sort(), 'Each call needs a case')
+
+  const controller = new AbortController()
+  const mistakes = [
+    [controller.signal, /as \{ signal \}/],
+    [controller, /as \{ signal \}/],
+    [{ signal: controller }, /signal must be an AbortSignal/],
+    [{ signal: null }, /signal must be an AbortSignal/],
+    [5_000, /an object/],
+    [null, /an object/],
+  ] as const
+  const unclear: string[] = []
+  for (const [name, call] of Object.entries(cases))
+    for (const [options, advice] of mistakes) {
+      const outcome = (async () => call(options as never))().then(() => 'no error', String)
+      const message = await Promise.race([outcome, setImmediate('no immediate error')])
+      if (!advice.test(message)) unclear.push(`${name}(${options}): ${message}`)
+    }
+  equal(unclear, [])
+})
+
+test.run()
