@@ -12,6 +12,7 @@ import {
   StoreClient,
 } from '@quorate/client'
 import { Nodes } from '@quorate/client/base'
+import { ownSessionScenarios } from './own-session-scenarios.ts'
 import { bothChannels, once, playScene, type Scene, type SceneOptions, scenario } from './scene.ts'
 import type { Simulated } from './service.ts'
 import { watchScenarios } from './watch-scenarios.ts'
@@ -67,6 +68,7 @@ async function holdAndWatch(scene: Scene) {
 
 export const scenarios: Readonly<Record<string, () => Promise<void>>> = {
   ...watchScenarios,
+  ...ownSessionScenarios,
 
   'a command whose response is lost is applied once': scenario(bothChannels, async (scene) => {
     const submit = await openLedger(scene)

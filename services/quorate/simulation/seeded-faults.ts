@@ -33,6 +33,11 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
       },
     ],
   },
+  'reopens-session-after-close': {
+    fault: 'A waiting call keeps trying to open a session after its lock client has closed.',
+    scenario: 'a closed lock client',
+    changes: [{ file: 'packages/client/src/locks/client.ts', text: 'this.#own.stop()' }],
+  },
   'trusts-keyless-rejection': {
     fault: "The group's rejection of one copy vouches for the others, although they share no key.",
     scenario: 'a value of a lock is in doubt',

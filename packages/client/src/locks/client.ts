@@ -1,4 +1,4 @@
-// The client of the lock service. It opens sessions, and has the functions that need no session.
+// The client of the lock service. It acquires locks, opens sessions, and has the functions that need no session.
 
 import { checkSignalOption, type SignalOptions } from '../base/abort.ts'
 import { ServiceCalls } from '../base/calls.ts'
@@ -6,15 +6,18 @@ import { warnProcess } from '../base/node.ts'
 import { type ClientOptions, Nodes } from '../base/nodes.ts'
 import type { LockInfo, RequestInfo } from '../types.ts'
 import type { LockCalls } from './commands.ts'
+import type { AcquireOptions, Lock, Want } from './lock.ts'
 import { changes, watch } from './lock-info.ts'
-import { Session, type SessionOptions } from './session.ts'
+import { OwnSession } from './own-session.ts'
+import { type CampaignOptions, Session, type SessionOptions, throwTimeout } from './session.ts'
 
 /**
  * A client of the lock service. All its methods can throw a `ServiceError`. In addition to the codes that all services
  * have, its `code` can be:
  *
  * - `timeout`: the lock could not be acquired in the given time.
- * - `session-ended`: the session and its locks are lost, or may be lost. Open another session.
+ * - `session-ended`: the session and its locks are lost, or may be lost. The client replaces its own session, but
+ *   not those of `openSession`.
  * - `released-by-operator`: an operator took the lock away. The session continues.
  * - `deadlock`: the request would cause a deadlock; `details.cycle` shows who would wait for whom. Release what the
  *   `owner` of this request holds, and start over.
@@ -26,20 +29,21 @@ import { Session, type SessionOptions } from './session.ts'
  *
  * ```ts
  * await using client = new LockClient({ urls: ['http://10.0.0.1:8090', 'http://10.0.0.2:8090'] })
- * await using session = await client.openSession()
- * await using lock = await session.acquire('reports/daily')
+ * await using lock = await client.acquire('reports/daily')
  * await write(report, { token: lock.token, signal: lock.signal })
  * ```
  */
 export class LockClient implements AsyncDisposable {
   readonly #calls: LockCalls
   readonly #sessions = new Set<Session>()
+  readonly #own: OwnSession
   readonly #warn: (message: string) => void
 
   /** @throws {TypeError} an entry of `urls` is not a URL */
   constructor({ urls, ...options }: ClientOptions) {
     const { warn = warnProcess } = options
     this.#calls = new ServiceCalls(new Nodes(urls, options), 'locks')
+    this.#own = new OwnSession((signal) => this.openSession({ signal }), this.#calls.nodes.deadlineMs)
     let last = ''
     this.#warn = (message) => {
       if (message !== last) warn(message)
@@ -48,7 +52,36 @@ export class LockClient implements AsyncDisposable {
   }
 
   /**
-   * Opens a session, and keeps it alive until it is closed.
+   * Acquires a lock, or several in one step. Waits until they are granted.
+   *
+   * The client uses one session for all these calls, which keeps the process alive until `close`. If that session ends,
+   * its locks are lost for good, and their signals fire. Waiting and later calls then use a new session.
+   *
+   * @throws as `Session.acquire` and `openSession`
+   */
+  async acquire(wants: Want | readonly Want[], options: AcquireOptions = {}): Promise<Lock> {
+    checkSignalOption(options)
+    return (await this.#own.acquire(wants, options)) ?? throwTimeout(wants, options)
+  }
+
+  /** Like `acquire`, without waiting. Returns `null` if the locks cannot all be granted immediately. */
+  async tryAcquire(
+    wants: Want | readonly Want[],
+    options: Omit<AcquireOptions, 'waitMs'> = {},
+  ): Promise<Lock | null> {
+    checkSignalOption(options)
+    return this.#own.acquire(wants, { ...options, waitMs: 0 })
+  }
+
+  /** Takes part in an election, as `Session.campaign` does, with the session of `acquire`. */
+  async campaign(election: string, value: string, options: CampaignOptions = {}): Promise<Lock> {
+    checkSignalOption(options)
+    return this.acquire(election, { ...options, value })
+  }
+
+  /**
+   * Opens a session, and keeps it alive until it is closed. Use it for another TTL, grace or lock delay than that of
+   * `acquire`. After an outage longer than its TTL, it has ended for good.
    *
    * @throws {ServiceError} `too-many-sessions`; `bad-request`: `graceMs` is too long
    */
@@ -132,6 +165,7 @@ export class LockClient implements AsyncDisposable {
     const stop = (): void => this.#calls.nodes.close()
     if (signal?.aborted) stop()
     else signal?.addEventListener('abort', stop)
+    this.#own.stop()
     const outcomes: PromiseSettledResult<void>[] = []
     // Sessions may be opened while others are being closed.
     while (this.#sessions.size > 0)

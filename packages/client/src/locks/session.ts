@@ -151,11 +151,7 @@ export class Session implements AsyncDisposable {
    */
   async acquire(wants: Want | readonly Want[], options: AcquireOptions = {}): Promise<Lock> {
     checkSignalOption(options)
-    const lock = await this.#acquire(wants, options)
-    if (lock !== null) return lock
-    throw new ServiceError('timeout', `${inWords(wants)} could not be acquired within ${options.waitMs} ms`, {
-      outcome: 'unapplied',
-    })
+    return (await this.#acquire(wants, options)) ?? throwTimeout(wants, options)
   }
 
   /** Acquires locks without waiting. Returns `null` if they cannot all be granted immediately. */
@@ -216,7 +212,9 @@ export class Session implements AsyncDisposable {
   }
 }
 
-const inWords = (wants: Want | readonly Want[]): string =>
-  wantsOf(wants)
-    .map(({ lock }) => `'${lock}'`)
-    .join(', ')
+export function throwTimeout(wants: Want | readonly Want[], { waitMs }: AcquireOptions): never {
+  const names = wantsOf(wants).map(({ lock }) => `'${lock}'`)
+  throw new ServiceError('timeout', `${names.join(', ')} could not be acquired within ${waitMs} ms`, {
+    outcome: 'unapplied',
+  })
+}
