@@ -1,7 +1,7 @@
 // `npm start` runs the playground: three nodes with all services, a sample load and a guided tour, until Ctrl-C.
 
 import { CliError, createCli, main, UsageError, wholeNumber } from '@quorate/server/command-line'
-import { interruption } from '@quorate/server/internal'
+import { interruption, phraseForCli } from '@quorate/server/internal'
 import { openLog, openMemoryStage, Playground, type Stage, servePlayground } from '@quorate/server/playground'
 import { clusterUnavailable } from '@quorate/testkit'
 import { unpackCorosync } from '../../../scripts/unpack-corosync.ts'
@@ -60,6 +60,7 @@ const cli = createCli(
     if (corosync) await unpackCorosync()
     const unavailable = corosync ? clusterUnavailable() : null
     if (unavailable !== null) throw new Error(`Cannot start a Corosync cluster: ${unavailable}`)
+    phraseForCli()
     const signal = interruption()
     const openStage = (pageUrl?: string): Promise<Stage> =>
       corosync

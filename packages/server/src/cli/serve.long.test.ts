@@ -11,7 +11,7 @@ import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { occupyPort } from '../../../../test/support/occupy-port.ts'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
-import { untilEnd } from './serve.ts'
+import { untilEnd } from './start/on-corosync.ts'
 
 const program = fileURLToPath(new URL('./serve.test-support.ts', import.meta.url))
 const start = (...options: string[]) => spawn(process.execPath, [...process.execArgv, program, ...options])

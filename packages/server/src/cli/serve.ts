@@ -1,24 +1,12 @@
 // The binary of a service: one node on this host's Corosync, or three nodes in one process for development.
 
-import { mkdirSync } from 'node:fs'
-import { dirname, resolve } from 'node:path'
-import { Cmap, CorosyncError, liveConfig, quorum } from '@quorate/cmap-config'
-import { type Machine, QuorateError, type Replica } from '@quorate/core'
-import { cpgTransport } from '@quorate/cpg-transport'
-import { openStorage } from '@quorate/storage'
+import { once } from 'node:events'
+import { type Machine, QuorateError } from '@quorate/core'
 import type { Logger } from 'pino'
-import type { AccessOptions } from '../adapters/http/app.ts'
-import { isLoopback } from '../adapters/http/listen.ts'
-import { openOperatorSocket } from '../adapters/http/operator-socket.ts'
 import { Tls } from '../adapters/tls/files.ts'
-import { drainBeforeStop } from '../admin/members/drains.ts'
-import { findDependence } from '../admin/members/remaining-voters.ts'
 import { countCrashes } from '../admin/status/crashes.ts'
-import { watchDisk } from '../admin/status/disk.ts'
-import { watchVotequorum } from '../admin/status/votequorum.ts'
-import { type NodeOptions, openNode } from '../node/node.ts'
 import { limitGarbage } from '../overload/garbage.ts'
-import { cliName, setCliName } from '../service/cli-name.ts'
+import { cliName, phraseForCli, setCliName } from '../service/cli-name.ts'
 import type { Service } from '../service/define-service.ts'
 import { ownBuild } from './build/own-build.ts'
 import { duration } from './command-line/duration.ts'
@@ -34,13 +22,10 @@ import {
   UsageError,
   wholeNumber,
 } from './command-line/index.ts'
-import { defaultSocket } from './command-line/nodes.ts'
 import { isJournal } from './host/journal.ts'
 import { type LogFormat, openLog } from './log.ts'
-import { SavedData } from './playground/saved-data.ts'
-import { servePlayground } from './playground/serve.ts'
-import { type Disks, openMemoryStage } from './playground/stage.ts'
-import { respondDuringReplay } from './replay-probes.ts'
+import type { StartOptions } from './start/options.ts'
+import { type StartedNode, startNode } from './start/start-node.ts'
 import { notifyReplay, notifySystemd } from './systemd/index.ts'
 import { addVerbs } from './verbs.ts'
 
@@ -250,6 +235,7 @@ async function run<M extends Machine, Own>(
   options: Options & Own,
 ): Promise<void> {
   limitGarbage()
+  phraseForCli()
   const log = await openLog(options.logFormat ?? (options.dev && 'text'))
   process.removeAllListeners('warning').on('warning', ({ message }) => log.warn(message))
   await start(program, options, log).catch((error: Error) => {
@@ -267,132 +253,48 @@ async function start<M extends Machine, Own>(
 ): Promise<void> {
   // Read the files first: errors in them must be reported before anything is opened.
   const files = openFiles(options)
-  const { group, host = '127.0.0.1', dev, allowHost: allowedHosts = [] } = options
-  const insecure = options.insecure === true || (dev === true && isLoopback(host))
-  const access = { group, allowedHosts, tls: files.tls, insecure }
   const service = program.service(options)
   process.on('SIGHUP', () => reload(files, log))
-  if (options.dev) await runThree({ ...program, ...service }, options, access, log)
-  else await runOne(service, options, access, log)
-}
-
-type Access = AccessOptions & { readonly group: string }
-
-async function runOne<M extends Machine>(
-  service: Service<M>,
-  {
-    host,
-    port,
-    directPort,
-    advertise,
-    operator: givenSocket,
-    storage: path,
-    policy,
-    acceptHistory,
-    configPrefix: prefix,
-    drainTimeout,
-  }: Options,
-  access: Access,
-  log: Logger,
-): Promise<void> {
-  const interrupted = interruption()
-  await using map = await Cmap.open().catch(suggestDev)
-  await using stats = await Cmap.open({ map: 'stats' })
-  await using quorumSettings = await liveConfig({ map, ...quorum })
-  const operator = givenSocket ?? (access.insecure ? undefined : prepareSocket(access.group))
-  const options: NodeOptions = {
-    ...access,
-    map,
-    stats,
-    policy,
-    acceptHistory,
-    log,
-    signal: interrupted,
-    meetsOtherGroups: true,
-    transport: cpgTransport({ directPort }),
-    advertise: advertise ?? (host !== undefined && isLoopback(host) ? null : undefined),
-    ...(path !== undefined && { storage: await openStorage({ path: resolve(path) }) }),
-    ...(prefix !== undefined && { prefix: prefix.endsWith('.') ? prefix : `${prefix}.` }),
-  }
-  const open = () => notifyReplay(() => openNode(service, options))
-  const node = await respondDuringReplay({ port, host, log }, open).catch((error) => {
+  const signal = interruption()
+  const interrupted = once(signal, 'abort')
+  const open = () =>
+    startNode(service, { ...toStartOptions(options), ...files, examples: program.examples, log, signal })
+  const node = await notifyReplay(open).catch((error) => {
     // SIGTERM or Ctrl-C during the start is a normal stop.
     if (error instanceof QuorateError && error.code === 'Aborted') return null
     throw error
   })
   if (node === null) return
-  watchDisk(node.service, path && resolve(path))
-  watchVotequorum(node.service, quorumSettings)
   try {
-    const url = await node.listen(port, host)
-    await using _ = operator === undefined ? null : await openOperatorSocket(node.app, operator)
-    const socket = operator === undefined ? '' : `; operator socket: ${operator}`
-    log.info(`Node ${node.service.nodeid} listens on ${url}${socket}`)
-    const crashes = countCrashes(process.env['RUNTIME_DIRECTORY'], ownBuild !== undefined)
-    node.service.addProblems(crashes.findProblems, { scope: 'node' })
-    const systemd = notifySystemd(node.replica)
-    await untilEnd(node.replica, interrupted)
-    crashes.reset()
-    const dependence = findDependence(node.service.status, node.service.nodeid)
-    if (dependence?.away.length) log.warn(`This node stops. ${dependence.message}`)
-    await drainBeforeStop(node.replica, { timeoutMs: drainTimeout, hurry: interruption(sameSignalMs) }, log)
-    systemd.stopping()
+    const ended = Promise.race([interrupted, node.closed])
+    await (options.dev ? ended : supervise(node, ended, options.drainTimeout))
   } finally {
     await node.close()
   }
 }
 
-function suggestDev(error: Error): never {
-  if (error instanceof CorosyncError && ['CS_ERR_LIBRARY', 'LIBRARY_MISSING'].includes(error.code))
-    error.message += ' For a trial without Corosync, add --dev.'
-  throw error
+/** Leaves out the service's own options, whose names may mean something else to a node. */
+function toStartOptions(options: Options): StartOptions {
+  const { group, storage, dev, policy, acceptHistory, configPrefix } = options
+  const { host, port, directPort, advertise, insecure, allowHost: allowedHosts = [] } = options
+  const operator = options.operator ?? (insecure || dev ? null : undefined)
+  const access = { host, port, directPort, advertise, insecure, allowedHosts, operator }
+  return { group, storage, dev, policy, acceptHistory, configPrefix, ...access }
 }
 
-/** Returns the default path of the operator's socket, and creates its folder. Without it, nobody could create a token. */
-function prepareSocket(group: string): string {
-  const path = defaultSocket(group)
-  try {
-    mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
-    return path
-  } catch (cause) {
-    const advice = 'Choose another path with --operator'
-    throw new Error(`Cannot create the operator's socket ${path}: ${(cause as Error).message}. ${advice}`, {
-      cause,
-    })
-  }
-}
-
-function runThree<M extends Machine>(
-  service: Service<M> & Pick<ServiceCli<M>, 'examples' | 'configPrefix'>,
-  { host, port, storage }: Options,
-  access: Access,
-  log: Logger,
+/** Keeps systemd informed until `ended` resolves, and then drains the node. */
+async function supervise<M extends Machine>(
+  node: StartedNode<M>,
+  ended: Promise<unknown>,
+  deadlineMs: number,
 ): Promise<void> {
-  // The developer's own web page has another port, such as Vite's 5173.
-  const allowedHosts = [...(access.allowedHosts ?? []), 'localhost', '127.0.0.1']
-  const { configPrefix: prefix } = service
-  const options = {
-    ...access,
-    allowedHosts,
-    host,
-    port,
-    log,
-    isQuiet: true,
-    showsBugs: true,
-    ...(prefix && { prefix }),
-  }
-  const saved = storage === undefined ? null : new SavedData(storage, access.group, service.machine, log)
-  return servePlayground({
-    openStage(pageUrl) {
-      const open = (disks?: Disks) => openMemoryStage(service, { ...options, pageUrl }, disks)
-      return saved?.openStage(open) ?? open()
-    },
-    savedToken: saved?.token,
-    port,
-    log,
-    signal: interruption(),
-    examples: service.examples,
-  })
+  const crashes = countCrashes(process.env['RUNTIME_DIRECTORY'], ownBuild !== undefined)
+  node.service.addProblems(crashes.findProblems, { scope: 'node' })
+  const systemd = notifySystemd(node.replica)
+  await ended
+  crashes.reset()
+  await node.drain({ deadlineMs, signal: interruption(sameSignalMs) })
+  systemd.stopping()
 }
 
 /** Files that are read again while the service runs. */
@@ -434,22 +336,4 @@ export function interruption(afterMs: number = 0): AbortSignal {
       if (performance.now() >= fromMs) controller.abort()
     })
   return controller.signal
-}
-
-/**
- * Resolves when the signal fires, or immediately if it fired while the node was starting.
- *
- * @throws {QuorateError} the replica has stopped on its own
- */
-export async function untilEnd(
-  replica: Pick<Replica, 'on' | 'status'>,
-  interrupted: AbortSignal,
-): Promise<void> {
-  // A replica that stopped before this call emits no further event.
-  if (replica.status.ended !== null) throw replica.status.ended
-  if (interrupted.aborted) return
-  await new Promise<void>((resolve, reject) => {
-    interrupted.addEventListener('abort', () => resolve())
-    replica.on('stopped', ({ error }) => reject(error))
-  })
 }

@@ -7,13 +7,15 @@ import { generateToken } from '../access/tokens.ts'
 import type { Service } from '../service/define-service.ts'
 import { type NodeOptions, type OpenNode, openNode } from './node.ts'
 
-export interface DevOptions
+export interface DevOptions<M extends Machine = Machine>
   extends Omit<NodeOptions, 'group' | 'transport' | 'voters' | 'storage' | 'signal'> {
   /** Returns the options that differ between the nodes, such as `map`. Called at each start of a node. */
   readonly optionsOf?: (
     nodeid: number,
     transport: Transport,
   ) => Partial<NodeOptions> | Promise<Partial<NodeOptions>>
+  /** Called at each start of a node, once it listens. */
+  onOpen?(node: OpenNode<M>): Promise<void>
   /** Default: `dev`. */
   readonly group?: string
   /** False: requests need a token, as they do outside of development. Default: true. */
@@ -37,11 +39,11 @@ export class DevGroup<M extends Machine> {
   /** Connects the nodes. Tests can use it to inject faults, such as partitions. */
   readonly network = new MemoryNetwork({ nodes: nodeids })
   readonly #service: Service<M>
-  readonly #options: DevOptions
+  readonly #options: DevOptions<M>
   readonly #open = new Map<number, OpenNode<M>>()
   readonly #urls = new Map<number, string>()
 
-  private constructor(service: Service<M>, options: DevOptions) {
+  private constructor(service: Service<M>, options: DevOptions<M>) {
     this.#service = service
     this.#options = options
   }
@@ -51,7 +53,10 @@ export class DevGroup<M extends Machine> {
    *
    * @throws {Error} a port is in use. Nothing is left running then
    */
-  static async open<M extends Machine>(service: Service<M>, options: DevOptions = {}): Promise<DevGroup<M>> {
+  static async open<M extends Machine>(
+    service: Service<M>,
+    options: DevOptions<NoInfer<M>> = {},
+  ): Promise<DevGroup<M>> {
     const group = new DevGroup(service, options)
     try {
       // Start the nodes together: a node that starts alone warns that the others are missing.
@@ -118,6 +123,7 @@ export class DevGroup<M extends Machine> {
       insecure = true,
       log,
       optionsOf,
+      onOpen,
       ...options
     } = this.#options
     const needed = this.nodes[0]?.replica.version
@@ -137,6 +143,7 @@ export class DevGroup<M extends Machine> {
     const port = before === undefined ? first && first + nodeid - 1 : Number(new URL(before).port)
     try {
       this.#urls.set(nodeid, await node.listen(port, host))
+      await onOpen?.(node)
     } catch (error) {
       // After a failed first start, `open` closes all nodes.
       if (before !== undefined) await this.crash(nodeid)

@@ -17,6 +17,7 @@ import { Admission } from '../access/admission.ts'
 import { Identities } from '../access/identities.ts'
 import { RpcCalls } from '../adapters/grpc/calls.ts'
 import { type AccessOptions, openApp } from '../adapters/http/app.ts'
+import { openOperatorSocket } from '../adapters/http/operator-socket.ts'
 import { Autopilot } from '../admin/members/autopilot.ts'
 import { OtherGroups } from '../admin/members/other-groups.ts'
 import { voterSettings } from '../admin/members/plan.ts'
@@ -103,7 +104,7 @@ export interface NodeOptions extends AccessOptions {
   readonly isQuiet?: boolean | undefined
   /**
    * True: the node tells the other services of the cluster its voters, and learns theirs. No host can then be removed
-   * while it votes here. Only one node of a process may do this. `serve` sets it. Default: false.
+   * while it votes here. Only one node of a process may do this. `startNode` sets it. Default: false.
    */
   readonly meetsOtherGroups?: boolean | undefined
   /** Cancels the opening of the replica, which otherwise waits as long as another process holds this node's vote. */
@@ -127,12 +128,19 @@ export interface OpenNode<M extends Machine> {
    * @throws {Error} the port is in use, or `host` is not a local address
    */
   listen(port: number, host?: string): Promise<string>
+  /**
+   * Starts to serve a socket file. Only root and this user can open it, and they act as an operator without a token.
+   *
+   * @throws {Error} its folder is missing or not writable, or another process listens there
+   */
+  listenForOperator(path: string): Promise<void>
   /** Responds to all waiting requests, and then closes the replica. */
   close(): Promise<void>
 }
 
 /**
- * Opens a node. Call `listen` to let it serve clients.
+ * Opens a node on your own transport, map and storage. Call `listen` to let it serve clients. Most applications want
+ * `startNode`, which provides all these.
  *
  * @throws {QuorateError} `Aborted`: the signal fired before the replica was open; or another error of `openReplica`
  */
@@ -324,6 +332,10 @@ async function open<M extends Machine>(
     timeline,
     collectMetrics,
     listen: (port, host) => endpoint.listen(port, host),
+    async listenForOperator(path) {
+      const socket = await openOperatorSocket(app, path)
+      keep({ close: () => socket[Symbol.asyncDispose]() })
+    },
   }
 }
 

@@ -11,3 +11,13 @@ export const cliName = (): string => name
 export function setCliName(given: string): void {
   name = given
 }
+
+let source: 'cli' | 'code' = 'code'
+
+/** Returns the words that fit the source of this node's options: a command line, or the code of an application. */
+export const phrase = (words: Readonly<Record<typeof source, string>>): string => words[source]
+
+/** Declares that the nodes of this process get their options from a command line. */
+export function phraseForCli(): void {
+  source = 'cli'
+}

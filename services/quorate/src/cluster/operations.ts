@@ -296,10 +296,15 @@ function checkOtherVotes(groups: NonNullable<ServiceNode['otherGroups']>, nodeid
   const steps = groups
     .filter(({ voters }) => voters.includes(nodeid))
     .map(({ group, cli, policy, voters }) => {
+      // An application with `startNode` has no CLI. Without its socket, "quorate" would act on the wrong group.
+      const hasCli = cli !== 'quorate'
+      const first = hasCli ? 'First run' : 'First set $QUORATE_OPERATOR to the socket of that group, and run'
+      const stopOne = hasCli ? `run "${cli} uninstall"` : 'stop the application'
+      const stopAll = hasCli ? `"systemctl stop ${cli}" and "${cli} uninstall"` : stopOne
       const step =
         policy === 'majority' && voters.length > 1
-          ? `First run "${cli} members remove ${nodeid}". If that host is up, also run "${cli} uninstall" there, and move its data away`
-          : `That group cannot give up this voter. First run "${cli} backup", and then "systemctl stop ${cli}" and "${cli} uninstall" on all hosts. Restore the backup after the removal`
+          ? `${first} "${cli} members remove ${nodeid}". If that host is up, also ${stopOne} there, and move its data away`
+          : `That group cannot give up this voter. ${first} "${cli} backup", and then ${stopAll} on all hosts. Restore the backup after the removal`
       return `Node ${nodeid} votes in the group ${group}. ${step}`
     })
   if (steps.length > 0) throw new RequestError(409, 'votes-elsewhere', [...new Set(steps)].join('. '))

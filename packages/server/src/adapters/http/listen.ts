@@ -6,6 +6,8 @@
 import { once } from 'node:events'
 import { rmSync, statSync } from 'node:fs'
 import { type AddressInfo, connect, isIP, isIPv6, type Server } from 'node:net'
+import { pathToFileURL } from 'node:url'
+import { phrase } from '../../service/cli-name.ts'
 
 /**
  * Listens at a port, and returns it. Port 0 stands for any free one.
@@ -29,6 +31,9 @@ export async function listen(
 /** Returns a server's URL, without a path. */
 export const urlOf = (scheme: 'http' | 'https', host: string, port: number): string =>
   `${scheme}://${isIPv6(host) ? `[${host}]` : host}:${port}`
+
+/** Returns the URL with which a client reaches a socket file. */
+export const socketUrl = (path: string): string => `unix:${pathToFileURL(path).pathname}`
 
 /** Whether a server with this `host` accepts connections to all local addresses. */
 export const isWildcard = (host: string): boolean => ['0.0.0.0', '::'].includes(host)
@@ -77,5 +82,6 @@ function isListening(path: string): Promise<boolean> {
 
 function explain(error: NodeJS.ErrnoException, port: number): Error {
   if (error.code !== 'EADDRINUSE') return error
-  return new Error(`Port ${port} is already in use. Choose another one with --port`, { cause: error })
+  const option = phrase({ cli: '--port', code: "the option 'port'" })
+  return new Error(`Port ${port} is already in use. Choose another one with ${option}`, { cause: error })
 }

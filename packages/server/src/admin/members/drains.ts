@@ -5,6 +5,7 @@ import { QuorateError, type Replica } from '@quorate/core'
 import { z } from 'zod'
 import { RequestError } from '../../errors.ts'
 import type { Log } from '../../overload/log-limits.ts'
+import { phrase } from '../../service/cli-name.ts'
 import { strict } from '../../service/schemas.ts'
 import type { ServiceNode } from '../../service/service-node.ts'
 import { define, nodeid, operatorCommand } from '../define.ts'
@@ -84,7 +85,7 @@ const namedMax = 10
  */
 export async function drainBeforeStop(
   replica: Replica,
-  { timeoutMs, hurry }: { readonly timeoutMs: number; readonly hurry: AbortSignal },
+  { timeoutMs, hurry }: { readonly timeoutMs: number; readonly hurry: AbortSignal | undefined },
   log: Log,
 ): Promise<void> {
   const work = (): string => {
@@ -102,7 +103,9 @@ export async function drainBeforeStop(
     await replica.drain({ until: 'restart', deadlineMs: timeoutMs, signal: hurry })
   } catch (error) {
     if (!(error instanceof QuorateError && ['DeadlineExceeded', 'Aborted'].includes(error.code))) throw error
-    const why = hurry.aborted ? 'a second signal has arrived' : `--drain-timeout is ${timeoutMs / 1000} s`
+    const why = hurry?.aborted
+      ? phrase({ cli: 'a second signal has arrived', code: 'its drain was cancelled' })
+      : `${phrase({ cli: '--drain-timeout', code: 'the deadline of its drain' })} is ${timeoutMs / 1000} s`
     if (work() !== '') log.warn(`This node stops now, because ${why}. It aborts: ${work()}`)
   } finally {
     clearInterval(timer)

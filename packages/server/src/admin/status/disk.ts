@@ -2,6 +2,7 @@
 
 import { statfs } from 'node:fs/promises'
 import { formatBytes } from '@quorate/client/base'
+import { phrase } from '../../service/cli-name.ts'
 import type { FoundProblem } from '../../service/reports.ts'
 import type { ServiceNode } from '../../service/service-node.ts'
 
@@ -11,15 +12,15 @@ const freeShareMin = 0.1
 /** With this much room, a disk is never nearly full, however large it is. */
 const freeBytesEnough = 10 * 2 ** 30
 
-const noStorage: FoundProblem = {
+const noStorage = (): FoundProblem => ({
   code: 'no-storage',
   message: 'The data is only in RAM, and this node loses it when it stops',
-  hint: 'Start the service with --storage DIR',
-}
+  hint: `Start the service with ${phrase({ cli: '--storage DIR', code: "the option 'storage'" })}`,
+})
 
 /** @param path the data directory; `undefined` if the node has none */
 export function watchDisk(node: Pick<ServiceNode, 'addProblems'>, path: string | undefined): void {
-  if (path === undefined) return void node.addProblems(() => [noStorage], { scope: 'node' })
+  if (path === undefined) return void node.addProblems(() => [noStorage()], { scope: 'node' })
   let found: readonly FoundProblem[] = []
   let isLooking = false
   const look = async (): Promise<void> => {

@@ -54,7 +54,7 @@ function createMemoryDisks(): Disks {
 /** @throws {Error} a port is in use. Nothing is left running then */
 export async function openMemoryStage<M extends Machine>(
   service: Service<M>,
-  options: DevOptions,
+  options: DevOptions<NoInfer<M>>,
   disks: Disks = createMemoryDisks(),
 ): Promise<Stage> {
   const hosts = new Map<number, { readonly map: MemoryMap; readonly probe: Probe }>()

@@ -1,0 +1,72 @@
+// `startNode` without Corosync. examples/hono tests it on real daemons.
+
+import { strict as assert } from 'node:assert'
+import { existsSync, readdirSync, statSync } from 'node:fs'
+import { dirname } from 'node:path'
+import { connect } from '@quorate/client'
+import { defineMachine } from '@quorate/core'
+import { pino } from 'pino'
+import { test } from 'uvu'
+import { z } from 'zod'
+import { temporaryFolder } from '../../../../../scripts/temporary-folder.ts'
+import { occupyPort } from '../../../../../test/support/occupy-port.ts'
+import { unlessSample } from '../../../../../test/support/sample.ts'
+import { hangLimitMs } from '../../../../../test/support/wait-until.ts'
+import { defineService } from '../../service/define-service.ts'
+import { startNode } from './start-node.ts'
+
+const service = defineService({
+  machine: defineMachine({
+    name: 'tickets',
+    version: 1,
+    initial: () => ({ last: 0 }),
+    inputs: { take: z.void() },
+    reducers: { take: (state) => ++state.last },
+  }),
+  commands: { take: 'operator' },
+})
+
+const options = { dev: true, port: 0, log: pino({ enabled: false }) }
+const timeouts = { responseTimeoutMs: hangLimitMs, deadlineMs: hangLimitMs }
+
+test('a node keeps its data, can be closed twice, and leaves neither files nor listeners', async () => {
+  const storage = temporaryFolder('start-node')
+  const countListeners = () => ['SIGTERM', 'SIGINT', 'SIGHUP'].map((name) => process.listenerCount(name))
+  const before = countListeners()
+  for (const ticket of [1, 2]) {
+    await using node = await startNode(service, { ...options, storage })
+    await using client = connect<typeof service>(node.urls, timeouts)
+    assert.equal(await client.submit.take(), ticket)
+    const socket = decodeURIComponent(new URL(`${node.urls[0]}`).pathname)
+    assert.equal(statSync(socket).mode & 0o777, 0o600)
+    assert.deepEqual(countListeners(), before)
+    await Promise.all([node.close(), node.close(), node.closed])
+    assert.equal(existsSync(dirname(socket)), false)
+    assert.equal(readdirSync(`${storage}/dev-tickets.tickets`).includes('unsaved'), false)
+  }
+})
+
+unlessSample(test)('the clients continue while the playground crashes and restarts each node', async () => {
+  let printed = ''
+  const log = pino({}, { write: (line) => (printed += line) })
+  await using node = await startNode(service, { ...options, log })
+  const [, page, token] = /Open (\S+)#(\S+)/.exec(printed) ?? []
+  await using client = connect<typeof service>(node.urls, timeouts)
+  for (const nodeid of [1, 2, 3]) {
+    const act = (action: string) =>
+      fetch(`${page}playground/nodes/${nodeid}/${action}?${token}`, { method: 'POST' })
+    assert.equal((await act('crash')).status, 200)
+    assert.equal(await client.submit.take(), nodeid)
+    assert.equal((await act('restart')).status, 200)
+  }
+  assert.equal(await node.replica.read(({ last }) => last), 3)
+})
+
+test('a port in use, or a string as dev, fails the start', async () => {
+  const { port, other } = await occupyPort()
+  await using _ = other
+  await assert.rejects(startNode(service, { ...options, port }), /is already in use/)
+  await assert.rejects(startNode(service, { ...options, dev: 'false' as never }), TypeError)
+})
+
+test.run()

@@ -1,0 +1,109 @@
+// Starts a node with everything that it needs on its host. `serve` adds a command line, signals and systemd to this.
+
+import type { Machine, Replica } from '@quorate/core'
+import type { Service } from '../../service/define-service.ts'
+import type { ServiceNode } from '../../service/service-node.ts'
+import { openLog } from '../log.ts'
+import { runInPlayground } from './in-playground.ts'
+import { runOnCorosync } from './on-corosync.ts'
+import type { NodeDrainOptions, Running, StartOptions } from './options.ts'
+
+/** The result of `startNode`. */
+export interface StartedNode<M extends Machine> extends AsyncDisposable {
+  /**
+   * The `urls` for clients in this process. They lead to the operator's socket, so these clients need no token, and act
+   * as an operator. Empty with `operator: null`.
+   */
+  readonly urls: readonly string[]
+  /** With `dev`, this is the replica of node 1. A restart in the playground replaces it. */
+  readonly replica: Replica<M>
+  /** The node of the whole machine. With `dev`, it belongs to node 1. */
+  readonly service: ServiceNode<M>
+  /**
+   * Resolves when the node has closed. If the replica stops on its own, for example because its disk has failed, the node
+   * closes, and this promise rejects with the reason. Node.js exits unless you handle this rejection. With `dev`, the
+   * playground continues instead.
+   */
+  readonly closed: Promise<void>
+  /**
+   * Takes no new jobs or effects, and lets the running ones finish. Only the first call counts, so call it before `close`
+   * to change the deadline. Has no effect with `dev`.
+   */
+  drain(options?: NodeDrainOptions): Promise<void>
+  /** Drains the node, responds to its open requests, and closes it. Close its clients first. You may call it again. */
+  close(): Promise<void>
+}
+
+/**
+ * Starts a node on this host's Corosync, with the defaults of `serve`. It reads no arguments, handles no signals, and
+ * never calls `process.exit`. It does not wait for a majority: `node.replica.ready()` does.
+ *
+ * ```ts
+ * await using node = await startNode(lockService, { storage: '/var/lib/shop' })
+ * await using locks = new LockClient({ urls: node.urls })
+ * ```
+ *
+ * @throws {CorosyncError} Corosync does not run, or does not admit this user
+ * @throws {QuorateError} `Aborted`: the signal has cancelled the start; or another error of `openReplica`
+ * @throws {Error} the data directory, the socket or a port is in use or not accessible. Nothing stays open after an error
+ */
+export async function startNode<M extends Machine>(
+  service: Service<M>,
+  options: StartOptions = {},
+): Promise<StartedNode<M>> {
+  const { dev = false, group = service.machine.name, configPrefix: prefix } = options
+  // The string 'false' from an environment variable would give each host its own locks.
+  if (typeof dev !== 'boolean') throw new TypeError(`dev must be a boolean (got ${JSON.stringify(dev)})`)
+  const log = options.log ?? (await openLog(dev ? 'text' : undefined))
+  const run = dev ? runInPlayground : runOnCorosync
+  const closing = new AbortController()
+  return new Promise((resolve, reject) => {
+    const ended: Promise<void> = run(service, {
+      ...options,
+      ...(prefix !== undefined && { prefix: prefix.endsWith('.') ? prefix : `${prefix}.` }),
+      group,
+      log,
+      closing: closing.signal,
+      onStart: (running) => resolve(control(running, ended, closing)),
+    })
+    ended.catch(reject)
+  })
+}
+
+function control<M extends Machine>(
+  running: Running<M>,
+  ended: Promise<void>,
+  closing: AbortController,
+): StartedNode<M> {
+  let isClosed = false
+  const closed = ended.finally(() => {
+    isClosed = true
+  })
+  let drained: Promise<void> | undefined
+  async function drain(options: NodeDrainOptions = {}): Promise<void> {
+    drained ??= running.drain?.(options)
+    await drained
+  }
+  async function close(): Promise<void> {
+    if (isClosed) return
+    try {
+      await drain()
+    } finally {
+      closing.abort()
+      await closed
+    }
+  }
+  return {
+    urls: running.urls,
+    get replica() {
+      return running.node().replica
+    },
+    get service() {
+      return running.node().service
+    },
+    closed,
+    drain,
+    close,
+    [Symbol.asyncDispose]: close,
+  }
+}
