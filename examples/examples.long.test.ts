@@ -1,14 +1,14 @@
 // The three main examples as users run them: in memory, and unchanged on real daemons.
 
 import { type ChildProcess, spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { readdirSync, readFileSync } from 'node:fs'
 import { CorosyncCluster } from '@quorate/testkit'
 import { test } from 'uvu'
-import { equal, is, match, ok } from 'uvu/assert'
+import { equal, is, ok } from 'uvu/assert'
 import { temporaryFolder } from '../scripts/temporary-folder.ts'
 import { run } from '../scripts/tools.ts'
 import { clusterTest } from '../test/support/cluster-test.ts'
+import { follow } from '../test/support/terminal.ts'
 import { waitUntil } from '../test/support/wait-until.ts'
 
 const onDaemons = clusterTest('the examples on real daemons')
@@ -16,29 +16,6 @@ const folder = temporaryFolder('examples')
 const newPath = () => `${folder}/${crypto.randomUUID()}`
 const ids = [1, 2, 3]
 const program = (name: string) => [...process.execArgv, `examples/${name}/main.ts`]
-
-function follow(child: ChildProcess) {
-  const terminal = {
-    child,
-    output: '',
-    exit: once(child, 'close'),
-    /** Waits until the output matches. Returns the first group. */
-    async expect(pattern: RegExp): Promise<string> {
-      await waitUntil(
-        () => pattern.test(terminal.output) || child.exitCode !== null,
-        () => terminal.output,
-      )
-      match(terminal.output, pattern, terminal.output)
-      return pattern.exec(terminal.output)?.[1] ?? ''
-    },
-    async [Symbol.asyncDispose]() {
-      child.kill()
-      await terminal.exit
-    },
-  }
-  for (const stream of [child.stdout, child.stderr]) stream?.on('data', (text) => (terminal.output += text))
-  return terminal
-}
 
 /** Sends a request to a node. Returns the body of the response. */
 type Curl = (id: number, path: string, ...options: string[]) => Promise<string>

@@ -1,0 +1,17 @@
+// Starts a node as the user nobody, who may not be able to read the sources. Prints the URLs, or the error.
+
+import { Cmap } from '@quorate/cmap-config'
+import { defineMachine } from '@quorate/core'
+import { defineService, startNode } from '@quorate/server'
+
+const machine = defineMachine({ name: 'shop', version: 1, initial: () => ({}), reducers: {} })
+// Loads the native code.
+await (await Cmap.open()).close()
+process.setgid?.('nogroup')
+process.setuid?.('nobody')
+try {
+  await using node = await startNode(defineService({ machine }))
+  console.log(...node.urls)
+} catch (error) {
+  console.log((error as Error).message)
+}
