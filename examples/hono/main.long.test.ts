@@ -159,8 +159,11 @@ asRoot('the errors lead a user to a running node, and leave nothing open', async
     `chmod 755 /run; mkdir -p /etc/corosync/uidgid.d; ${admit.replaceAll('NAME', 'nobody')}`,
   ])
   match(await attempt(), "Create its folder for this user, or choose another path with the option 'operator'")
+  // A trial as root leaves this folder behind.
+  await host.exec('install', ['-d', '-m', '700', '/run/shop'])
+  match(await attempt(), 'Create its folder for this user')
   await host.exec('install', ['-d', '-o', 'nobody', '/run/shop'])
-  match(await attempt(), `unix:${socket}`)
+  match(await attempt(), /unix:\/run\/shop\/operator.*already has a node/s)
 })
 
 test.run()

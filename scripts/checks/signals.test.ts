@@ -8,7 +8,7 @@ import { openReplica } from '@quorate/core'
 import { Lease } from '@quorate/lease'
 import { spawnLeased } from '@quorate/lease/process'
 import { lockHolder, lockService } from '@quorate/locks'
-import { DevGroup, openNode } from '@quorate/server'
+import { DevGroup, openNode, startNode } from '@quorate/server'
 import { backUp, restore, writeBackup } from '@quorate/storage'
 import { test } from 'uvu'
 import { equal } from 'uvu/assert'
@@ -37,6 +37,7 @@ test('no public call takes a bare signal', () => {
 test('each call with the option signal rejects other forms, and shows the right one', async () => {
   const group = await DevGroup.open(lockService, { log: null, limits: { deadlineMs: hangLimitMs } })
   await using _ = { [Symbol.asyncDispose]: () => group.close() }
+  await using node = await startNode(lockService, { dev: true, port: 0, log: null })
   const { replica } = group.node(1)
   const client = { urls: [group.url(1)], responseTimeoutMs: hangLimitMs, deadlineMs: hangLimitMs }
   await using locks = new LockClient(client)
@@ -93,6 +94,7 @@ test('each call with the option signal rejects other forms, and shows the right 
     'Session.acquire': (options) => session.acquire('a', options),
     'Session.campaign': (options) => session.campaign('a', 'me', options),
     'Session.tryAcquire': (options) => session.tryAcquire('a', options),
+    'StartedNode.drain': (options) => node.drain(options),
     'StoreClient.watch': (options) => store.watch('', options),
     backUp: (options) => backUp(unused, unused, options),
     downloadBackup: (options) => downloadBackup(options).next(),
@@ -102,6 +104,7 @@ test('each call with the option signal rejects other forms, and shows the right 
     readBatches: (options) => readBatches({ nodes, codec: typedJson }, unused, options).next(),
     restore: (options) => restore(unused, unused, unused, options),
     spawnLeased: (options) => spawnLeased(unused, [], options),
+    startNode: (options) => startNode(lockService, options),
     writeBackup: (options) => writeBackup(unused, unused, options),
   }
   equal(Object.keys({ ...cases, ...exempt }).sort(), [...inOptions].sort(), 'Each call needs a case')

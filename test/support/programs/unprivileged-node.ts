@@ -1,4 +1,5 @@
-// Starts a node as the user nobody, who may not be able to read the sources. Prints the URLs, or the error.
+// Starts a node as the user nobody, who may not be able to read the sources. Prints its URLs, and starts a second one.
+// Prints the first error.
 
 import { Cmap } from '@quorate/cmap-config'
 import { defineMachine } from '@quorate/core'
@@ -12,6 +13,7 @@ process.setuid?.('nobody')
 try {
   await using node = await startNode(defineService({ machine }))
   console.log(...node.urls)
+  await startNode(defineService({ machine }))
 } catch (error) {
   console.log((error as Error).message)
 }

@@ -1,6 +1,6 @@
 // The usual mode of `startNode`: one node on this host's Corosync.
 
-import { mkdirSync } from 'node:fs'
+import { accessSync, constants, mkdirSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { Cmap, CorosyncError, liveConfig, quorum } from '@quorate/cmap-config'
 import type { Machine, Replica } from '@quorate/core'
@@ -23,10 +23,12 @@ export async function runOnCorosync<M extends Machine>(
   options: RunOptions<M>,
 ): Promise<void> {
   const { group, host, port, directPort = 0, advertise, log } = options
+  using _ = claimProcess()
   await using map = await Cmap.open().catch(suggestDev)
   await using stats = await Cmap.open({ map: 'stats' })
   await using quorumSettings = await liveConfig({ map, ...quorum })
-  const { operator = prepareSocket(group) } = options
+  const { operator = defaultSocket(group) } = options
+  if (operator !== null) prepareSocket(operator)
   const transport = cpgTransport({ directPort })
   const path = options.storage === undefined ? undefined : resolve(options.storage)
   const storage = path === undefined ? undefined : await openStorage({ path })
@@ -67,18 +69,30 @@ export async function runOnCorosync<M extends Machine>(
   }
 }
 
+let hasNode = false
+
+/** All nodes meet in one process group, which Corosync lets a process join only once. */
+function claimProcess(): Disposable {
+  if (hasNode) throw new Error('This process already has a node. Close it first, or use combineServices')
+  hasNode = true
+  return {
+    [Symbol.dispose]() {
+      hasNode = false
+    },
+  }
+}
+
 function suggestDev(error: Error): never {
   if (error instanceof CorosyncError && ['CS_ERR_LIBRARY', 'LIBRARY_MISSING'].includes(error.code))
     error.message += ` For a trial without Corosync, add ${phrase({ cli: '--dev', code: 'the option dev: true' })}.`
   throw error
 }
 
-/** Returns the default path of the operator's socket, and creates its folder. Without it, nobody could create a token. */
-function prepareSocket(group: string): string {
-  const path = defaultSocket(group)
+/** Creates the folder of the operator's socket. Without this socket, nobody could create a token. */
+function prepareSocket(path: string): void {
   try {
     mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
-    return path
+    accessSync(dirname(path), constants.W_OK | constants.X_OK)
   } catch (cause) {
     const option = phrase({ cli: '--operator', code: "the option 'operator'" })
     const advice = `Create its folder for this user, or choose another path with ${option}`

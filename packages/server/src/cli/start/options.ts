@@ -30,8 +30,11 @@ export interface StartOptions extends Pick<NodeOptions, Inherited> {
   readonly directPort?: number | undefined
   /** Prefix of the service's keys in Corosync's map. Default: `quorate.GROUP.` */
   readonly configPrefix?: string | undefined
-  /** Default: the standard output, as text with `dev`, under systemd and at a terminal, and otherwise as JSON. */
-  readonly log?: Logger | undefined
+  /**
+   * `null` discards the log. Default: the standard output, as text with `dev`, under systemd and at a terminal, and
+   * otherwise as JSON.
+   */
+  readonly log?: Logger | null | undefined
   /** Returns shell commands, which `dev` prints. It gets the URLs of the three ports, and an operator's token. */
   readonly examples?: ((urls: readonly string[], token: string) => readonly string[]) | undefined
   /** Cancels a start that waits, as it does while another process holds this node's vote. Has no effect afterwards. */

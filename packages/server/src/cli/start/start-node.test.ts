@@ -26,7 +26,7 @@ const service = defineService({
   commands: { take: 'operator' },
 })
 
-const options = { dev: true, port: 0, log: pino({ enabled: false }) }
+const options = { dev: true, port: 0, log: null }
 const timeouts = { responseTimeoutMs: hangLimitMs, deadlineMs: hangLimitMs }
 
 test('a node keeps its data, can be closed twice, and leaves neither files nor listeners', async () => {

@@ -1,6 +1,8 @@
 // Starts a node with everything that it needs on its host. `serve` adds a command line, signals and systemd to this.
 
 import type { Machine, Replica } from '@quorate/core'
+import { checkSignalOption } from '@quorate/core/internal'
+import { pino } from 'pino'
 import type { Service } from '../../service/define-service.ts'
 import type { ServiceNode } from '../../service/service-node.ts'
 import { openLog } from '../log.ts'
@@ -51,10 +53,11 @@ export async function startNode<M extends Machine>(
   service: Service<M>,
   options: StartOptions = {},
 ): Promise<StartedNode<M>> {
+  checkSignalOption(options)
   const { dev = false, group = service.machine.name, configPrefix: prefix } = options
   // The string 'false' from an environment variable would give each host its own locks.
   if (typeof dev !== 'boolean') throw new TypeError(`dev must be a boolean (got ${JSON.stringify(dev)})`)
-  const log = options.log ?? (await openLog(dev ? 'text' : undefined))
+  const { log = await openLog(dev ? 'text' : undefined) } = options
   const run = dev ? runInPlayground : runOnCorosync
   const closing = new AbortController()
   return new Promise((resolve, reject) => {
@@ -62,7 +65,7 @@ export async function startNode<M extends Machine>(
       ...options,
       ...(prefix !== undefined && { prefix: prefix.endsWith('.') ? prefix : `${prefix}.` }),
       group,
-      log,
+      log: log ?? pino({ enabled: false }),
       closing: closing.signal,
       onStart: (running) => resolve(control(running, ended, closing)),
     })
@@ -81,7 +84,8 @@ function control<M extends Machine>(
   })
   let drained: Promise<void> | undefined
   async function drain(options: NodeDrainOptions = {}): Promise<void> {
-    drained ??= running.drain?.(options)
+    checkSignalOption(options)
+    if (!isClosed) drained ??= running.drain?.(options)
     await drained
   }
   async function close(): Promise<void> {
