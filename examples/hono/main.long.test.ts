@@ -72,7 +72,7 @@ test('on three daemons, it continues through a SIGKILL and a partition', async (
   const apps = [first, second, third]
   for (const app of apps) await app.expect(/listens on no port.*port 3000/s)
   let token = 0
-  async function useLock(...hosts: ClusterNode[]): Promise<void> {
+  async function takeTurns(...hosts: ClusterNode[]): Promise<void> {
     const tokens = await Promise.all(hosts.map(report))
     ok(Math.min(...tokens) > token && new Set(tokens).size === hosts.length, `${tokens} after ${token}`)
     token = Math.max(...tokens)
@@ -82,14 +82,14 @@ test('on three daemons, it continues through a SIGKILL and a partition', async (
     const { length } = listRuns(of)
     await waitUntil(() => listRuns(of).length > length)
   }
-  await useLock(one, two, three)
+  await takeTurns(one, two, three)
   await untilNextRun(...apps)
   is(JSON.parse(await quorate(one, 'status --json')).quorum, true)
 
   first.child.kill('SIGKILL')
   await quorate(two, 'kv put shop/greeting Welcome')
   await untilGreeting(three, 'Welcome')
-  await useLock(two, three)
+  await takeTurns(two, three)
   await untilNextRun(second, third)
   const restarted = start(one)
   await untilGreeting(one, 'Welcome')
@@ -98,14 +98,14 @@ test('on three daemons, it continues through a SIGKILL and a partition', async (
   await using locks = new LockClient({ urls: [`unix:${three.path(socket)}`], deadlineMs: hangLimitMs })
   const held = await locks.acquire('report')
   await cluster.partition([[1, 2], [3]])
-  await useLock(one, two)
+  await takeTurns(one, two)
   is(held.signal.aborted, true)
   await quorate(one, 'kv put shop/greeting Hi')
   await untilNextRun(restarted, second)
   equal([await curl(three, '/'), await curl(three, '/report', '-XPOST')], ['Welcome', ''])
   await cluster.heal()
   await untilGreeting(three, 'Hi')
-  await useLock(one, two, three)
+  await takeTurns(one, two, three)
 
   await quorate(three, `backup ${folder}/backup`)
   await quorate(three, `restore ${folder}/backup ${folder}/restored`)

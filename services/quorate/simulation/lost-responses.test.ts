@@ -71,6 +71,9 @@ const cases: {
     ),
   },
   locks: {
+    acquire: ({ locks, name }) => locks.acquire(`${name}/2`),
+    tryAcquire: ({ locks, name }) => locks.tryAcquire(`${name}/2`),
+    campaign: ({ locks, name }) => locks.campaign(`${name}/2`, 'me'),
     openSession: ({ locks }) => locks.openSession(),
     forceRelease: ({ locks, name }) => locks.forceRelease(name),
     close: ({ locks }) => locks.close(),

@@ -99,6 +99,15 @@ const lockCalls: Calls<LockClient> = {
     await using client = new LockClient(connect(tools))
     await client.get('none')
   },
+  async acquire({ locks, text, number }) {
+    await using _ = await locks.acquire(text('lock'), { waitMs: number('waitMs', 60_000) })
+  },
+  async tryAcquire({ locks, text }) {
+    await using _ = await locks.tryAcquire(text('lock'))
+  },
+  async campaign({ locks, text }) {
+    await using _ = await locks.campaign(text('election lock'), text('value'))
+  },
   async openSession({ locks, number, text }) {
     await using _ = await locks.openSession({
       ttlMs: number('ttlMs', 60_000),
