@@ -166,6 +166,9 @@ importers:
 
   packages/cmap-config:
     dependencies:
+      '@quorate/core':
+        specifier: workspace:*
+        version: link:../core
       '@quorate/corosync-ffi':
         specifier: workspace:*
         version: link:../corosync-ffi

@@ -102,11 +102,11 @@ onDaemons('lock-service: a lock survives the node that granted it', async () => 
   await useLocks(curl, () => kill(1))
 })
 
-/** Node 3 has fetched the greeting, and only node 1 has the lower limit. */
+/** Node 3 has fetched the greeting, and all nodes have the lower limit. */
 async function useStore(curl: Curl): Promise<void> {
   is(await curl(3, '/greeting'), 'hello')
-  const long = 'x'.repeat(17)
-  is(await curl(1, '/a', '-XPUT', '-d', long), 'The limit is 16 bytes')
+  const long = 'x'.repeat(16)
+  is(await curl(3, '/a', '-XPUT', '-d', `${long}x`), 'The limit is 16 bytes')
   await curl(2, '/a', '-XPUT', '-d', long)
   is(await curl(1, '/a'), long)
   await curl(3, '/a', '-XDELETE')
@@ -127,7 +127,7 @@ onDaemons('config-store: an empty node fetches the state, and corosync-cmapctl c
   await kill(3)
   await startEmpty(3)
   await terminal(3).expect(/has fetched \d+ bytes of state from node [12]/)
-  await cluster.node(1).exec('corosync-cmapctl', ['-s', 'config-store.valueBytesMax', 'u32', '16'])
+  await cluster.node(1).exec('corosync-cmapctl', ['-s', 'quorate.config-store.valueBytesMax', 'u32', '16'])
   await terminal(1).expect(/up to 16 bytes/)
   await useStore(curl)
   terminal(1).child.kill()

@@ -2,7 +2,7 @@
 // itself, without clients. Argument: the folder of the storage.
 
 import { lockService } from '@quorate/locks'
-import { defaultConfig } from '@quorate/locks/internal'
+import { defaultSettings } from '@quorate/locks/internal'
 import { inParallel, type Measured, measureCalls } from '../support/callers.ts'
 import { servicePort } from '../support/clients/quorate.ts'
 import { serveCommands } from '../support/line-program.ts'
@@ -23,8 +23,8 @@ await node.listen(servicePort, '0.0.0.0')
 
 /** Opens sessions that hold `locks` locks in total, divided evenly. */
 async function hold(sessions: number, locks: number): Promise<number> {
-  const bytesPerClientMax = defaultConfig.bytesMax
-  await submit.configure({ ...defaultConfig, sessionsPerClientMax: sessions, bytesPerClientMax })
+  const bytesPerClientMax = defaultSettings.bytesMax
+  await submit.$settings({ sessionsPerClientMax: sessions, bytesPerClientMax })
   let opened = 0
   await inParallel(inFlight, async () => {
     if (opened >= sessions) return false

@@ -4,13 +4,14 @@ import { once } from 'node:events'
 import { createServer, type IncomingMessage } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { text } from 'node:stream/consumers'
-import { type Cmap, liveConfig, type MemoryMap } from '@quorate/cmap-config'
+import { type Cmap, type MemoryMap, shareSettings } from '@quorate/cmap-config'
 import { defineMachine, openReplica, QuorateError, type ReplicaOptions, Table } from '@quorate/core'
 import { z } from 'zod'
 
 const machine = defineMachine({
   name: 'config-store',
   version: 1,
+  settings: z.object({ valueBytesMax: z.int().min(1).max(65_536).default(1024) }),
   initial: () => ({ values: new Table<string>() }),
   reducers: {
     put: ({ values }, { key, value }: { key: string; value: string }) => void values.set(key, value),
@@ -18,16 +19,16 @@ const machine = defineMachine({
   },
 })
 
-/** Each host has a separate CMAP. So the application checks this limit, and a reducer must never read it. */
-const schema = z.object({ valueBytesMax: z.int().min(1).max(65_536).default(1024) })
-
 type Host = Pick<ReplicaOptions, 'transport' | 'voters' | 'storage'> & { map: Cmap | MemoryMap; port: number }
 
 export async function openApp({ map, port, ...host }: Host) {
-  const config = await liveConfig({ map, prefix: 'config-store', schema })
   const replica = await openReplica({ machine, group: 'config-store', ...host })
+  const shared = await shareSettings(replica, map)
   const log = (message: string) => console.log(`Node ${replica.status.self.nodeid} ${message}`)
-  config.on('change', ({ value }) => log(`now accepts values of up to ${value.valueBytesMax} bytes`))
+  replica.subscribe(
+    ({ settings }) => settings.valueBytesMax,
+    (most) => log(`now accepts values of up to ${most} bytes`),
+  )
   replica.on('view', ({ members }) => log(`sees the nodes ${members.map(({ nodeid }) => nodeid).join(', ')}`))
   replica.on('transfer', ({ bytes, donor }) => log(`has fetched ${bytes} bytes of state from node ${donor}`))
   const group = replica.with({ deadlineMs: 30_000 })
@@ -41,7 +42,7 @@ export async function openApp({ map, port, ...host }: Host) {
     if (method === 'DELETE') return [(await group.submit.remove(key)) ? 204 : 404]
     if (method !== 'PUT') return [405]
     if (headers['content-length'] === undefined) return [411]
-    const { valueBytesMax } = config.value
+    const { valueBytesMax } = replica.state.settings
     if (Number(headers['content-length']) > valueBytesMax) return [413, `The limit is ${valueBytesMax} bytes`]
     await group.submit.put({ key, value: await text(request) })
     return [204]
@@ -60,7 +61,7 @@ export async function openApp({ map, port, ...host }: Host) {
     replica,
     async [Symbol.asyncDispose]() {
       server.close()
-      config.close()
+      await shared.close()
       await replica.close()
       server.closeAllConnections()
     },

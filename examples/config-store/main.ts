@@ -38,8 +38,8 @@ if (options.dev) {
   await first.replica.submit.put({ key: '/greeting', value: 'hello' })
   await using joiner = await open(3)
   console.log(`Node 3 reads /greeting: ${await joiner.replica.read(({ values }) => values.get('/greeting'))}`)
-  console.log('\nA key changes in the CMAP of node 1. The nodes then run until Ctrl-C:')
-  await map.set('config-store.valueBytesMax', 'uint32', 16)
+  console.log('\nA key changes in the CMAP of node 1, and all nodes follow. They then run until Ctrl-C:')
+  await map.set('quorate.config-store.valueBytesMax', 'uint32', 16)
   await interrupted
 } else if (options.storage) {
   await using map = await Cmap.open()

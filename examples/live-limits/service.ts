@@ -10,15 +10,13 @@ const settings = z.object({ ticketsMax: z.int().min(0).default(3).describe('Numb
 const machine = defineMachine({
   name: 'tickets',
   version: 1,
-  initial: () => ({ config: settings.parse({}), sold: [] as string[] }),
+  settings,
+  initial: () => ({ sold: [] as string[] }),
   rejections: ['sold-out'],
   inputs: { buy: z.string() },
   reducers: {
-    configure(state, changes: Partial<z.infer<typeof settings>>) {
-      state.config = settings.parse({ ...state.config, ...changes })
-    },
     buy(state, who: string, ctx) {
-      const { ticketsMax } = state.config
+      const { ticketsMax } = state.settings
       if (state.sold.length >= ticketsMax) throw ctx.rejection('sold-out', `Sold out (limit: ${ticketsMax})`)
       return state.sold.push(who)
     },
@@ -28,10 +26,4 @@ const machine = defineMachine({
 export const service = defineService({
   machine,
   commands: { buy: 'client' },
-  setup: (node) =>
-    node.shareConfig({
-      schema: settings,
-      select: (state) => state.config,
-      submit: (changes) => node.submit.configure(changes),
-    }),
 })

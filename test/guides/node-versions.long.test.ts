@@ -1,7 +1,7 @@
 // The README's replica runs on each supported Node.js. The test downloads the official binaries, because a
 // distribution's Node.js uses the distribution's libuv, and it is libuv whose versions treat sockets differently.
 
-import { readFileSync, symlinkSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type ClusterNode, CorosyncCluster } from '@quorate/testkit'
 import { is } from 'uvu/assert'
@@ -31,8 +31,9 @@ test.before(async () => {
 
 function startReplica(node: ClusterNode, version: string) {
   const binary = join(binaries, `node_modules/node-${version}/bin/node`)
-  const args = ['--import', 'tsx', '--conditions=@quorate/source', 'replica.mts']
-  const child = node.spawn(binary, args, { cwd: project })
+  const args = ['--import', 'tsx', '--conditions=@quorate/source', '../replica.mts']
+  // The replica keeps its data in the working directory.
+  const child = node.spawn(binary, args, { cwd: mkdtempSync(join(project, 'host-')) })
   let output = ''
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (part) => (output += part))
   return {

@@ -3,7 +3,8 @@
 import { once } from 'node:events'
 import { readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { CorosyncCluster } from '@quorate/testkit'
+import { createInterface } from 'node:readline'
+import { type ClusterNode, CorosyncCluster } from '@quorate/testkit'
 import { equal, is, ok } from 'uvu/assert'
 import { root } from '../../scripts/root.ts'
 import { temporaryFolder } from '../../scripts/temporary-folder.ts'
@@ -47,25 +48,55 @@ test('machine, service and remote call have at most 35 lines, and print what the
   is(client.text, '5 5\n5 7\n')
 })
 
-test('the embedded replica runs on three daemons, and follows its key in the map', async () => {
+/** Follows the README's replica. It keeps writes in flight, and prints the state's digest with its index. */
+const probe = `
+replica.subscribe((state) => state, ({ settings }) =>
+  console.log('state', replica.status.applied, replica.inspect(0).digest, settings.step))
+for (;;) await replica.submit.add().then(() => new Promise((resolve) => setTimeout(resolve, 10)))`
+
+/** Starts the README's replica in an empty folder. */
+function startReplica(node: ClusterNode) {
   const cwd = temporaryFolder('readme')
   symlinkSync(join(root, 'node_modules'), join(cwd, 'node_modules'))
-  writeFileSync(join(cwd, 'replica.mts'), /^\/\/ replica.ts\n(.*?)^```/ms.exec(readme)?.[1] ?? '')
+  writeFileSync(join(cwd, 'package.json'), '{ "type": "module" }')
+  writeFileSync(join(cwd, 'replica.ts'), `${/^\/\/ replica.ts\n(.*?)^```/ms.exec(readme)?.[1]}${probe}`)
+  const child = node.spawn(process.execPath, ['--import', 'tsx', 'replica.ts'], { cwd, env })
+  child.stderr.pipe(process.stderr, { end: false })
+  const states = new Map<number | undefined, { digest: unknown; step: unknown }>()
+  createInterface(child.stdout).on('line', (line) => {
+    const [, index, digest, step] = line.split(' ').map(Number)
+    if (line.startsWith('state')) states.set(index, { digest, step })
+  })
+  return { child, states }
+}
+
+/** Waits until all replicas have reported ten common entries with this step. All their common entries must be equal. */
+async function compareStates(
+  replicas: readonly ReturnType<typeof startReplica>[],
+  step: number,
+): Promise<void> {
+  const listCommon = () =>
+    [...(replicas[0]?.states ?? [])].filter(([index]) => replicas.every(({ states }) => states.has(index)))
+  await waitUntil(() => listCommon().filter(([, state]) => state.step === step).length >= 10)
+  for (const [index, state] of listCommon())
+    for (const { states } of replicas) equal(states.get(index), state)
+}
+
+test('the embedded replicas stay equal while corosync-cmapctl changes their setting, and so does a blank joiner', async () => {
   await using cluster = await CorosyncCluster.start({ nodes: 3 })
-  let text = ''
-  for (const node of cluster.nodes)
-    node
-      .spawn('npx', ['tsx', 'replica.mts'], { cwd, env, stdio: ['ignore', 'pipe', 'inherit'] })
-      .stdout?.on('data', (part) => (text += part))
-  await waitUntil(
-    () => /^6$/m.test(text),
-    () => text,
-  )
-  await cluster.node(2).exec('corosync-cmapctl', ['-s', 'sum.step', 'u32', '1000000'])
-  await waitUntil(
-    () => /^1\d{6}$/m.test(text),
-    () => text,
-  )
+  const replicas = cluster.nodes.map(startReplica)
+  await compareStates(replicas, 1)
+  await cluster.node(2).exec('sh', ['-c', /`(corosync-cmapctl .*?)`/.exec(readme)?.[1] ?? 'false'])
+  await compareStates(replicas, 1000)
+
+  replicas.pop()?.child.kill('SIGKILL')
+  await cluster.node(1).exec('corosync-cmapctl', ['-s', 'quorate.sum.step', 'str', '7'])
+  await compareStates(replicas, 7)
+  await compareStates([...replicas, startReplica(cluster.node(3))], 7)
+  await waitUntil(async () => {
+    const { stdout } = await cluster.node(3).exec('corosync-cmapctl', ['-g', 'quorate.sum.step'])
+    return stdout.endsWith('= 7\n')
+  })
 })
 
 test.run()

@@ -148,7 +148,7 @@ class Month {
       })
     await this.#group()
       .part('locks')
-      .submit.configure({ ttlMsMax: 2 * longMs })
+      .submit.$settings({ ttlMsMax: 2 * longMs })
     await this.#lease('renewed', stepMs + minuteMs, Number.POSITIVE_INFINITY)
     await this.#abandon(longMs)
   }

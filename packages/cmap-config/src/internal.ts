@@ -2,3 +2,6 @@
 
 export { describeProblems, spellChecker } from './live-config/problems.ts'
 export { otherReadings } from './live-config/schema.ts'
+export { GroupSection } from './settings/group-section.ts'
+export { LocalMap } from './settings/local-map.ts'
+export { describeRejection, formatValue, parseUnit } from './settings/values.ts'

@@ -66,6 +66,19 @@ export { estimateTimerBytes, shareMemory } from './machine/quotas.ts'
 export { isRejection, type RejectionCodeOf, type ReservedRejectionCode } from './machine/rejections.ts'
 export type { StateMemory } from './machine/replicated-state.ts'
 export type { GroupMember, MembershipChange } from './machine/sessions.ts'
+export type {
+  MergedSettings,
+  SettingField,
+  SettingsSchema,
+  SettingValue,
+  SettingValues,
+} from './machine/settings/schema.ts'
+export type {
+  ResetSetting,
+  SettingsOf,
+  WithSettings,
+  WithSettingsCommand,
+} from './machine/settings/settings.ts'
 export type { Reusable } from './machine/successor.ts'
 export {
   type ReadonlyTable,
@@ -120,6 +133,7 @@ export type {
   Replica,
   Selector,
 } from './replica/replica.ts'
+export type { SettingReset, SettingsSection } from './replica/settings.ts'
 export type { ReplicaStatus } from './replica/status.ts'
 export type { Overload } from './replica/submissions.ts'
 export type { SilentDisk, SlowConsumer, SlowFunction, VotersDiffer } from './replica/supervision.ts'

@@ -15,16 +15,14 @@ export const settings = z.object({ most: z.number().int().default(1_000) })
 export const counter = defineMachine({
   name: 'counter',
   version: 1,
-  initial: () => ({ value: 0, settings: settings.parse({}) }),
+  settings,
+  initial: () => ({ value: 0 }),
   reducers: {
     add(state, by: number) {
       if (state.value + by > state.settings.most)
         throw new Rejection('too-high', 'The counter is full', { most: state.settings.most })
       state.value += by
       return state.value
-    },
-    configure(state, changes: Partial<z.infer<typeof settings>>) {
-      state.settings = settings.parse({ ...state.settings, ...changes })
     },
   },
 })
@@ -82,12 +80,6 @@ export const counterService = defineService({
   },
   watches: { changes: ({ value }) => ({ value }) },
   routes: counterRoutes,
-  setup: (node) =>
-    node.shareConfig({
-      schema: settings,
-      select: (state) => state.settings,
-      submit: (changes) => node.submit.configure(changes),
-    }),
 })
 
 export type CounterGroup = DevGroup<typeof counter>

@@ -11,10 +11,10 @@ import {
   simulate,
 } from '@quorate/testkit'
 import type { AcquireInput } from '../src/machine/acquire.ts'
-import { defaultConfig } from '../src/machine/config.ts'
 import type { LockEvent } from '../src/machine/events.ts'
 import { assertInvariants } from '../src/machine/invariants.test-support.ts'
 import { locks } from '../src/machine/machine.ts'
+import { defaultSettings } from '../src/machine/settings.ts'
 import { type ReadonlyLockState, type Request, requestKey, type Want } from '../src/machine/state.ts'
 
 /** Runs are small, so that many can be played. Bugs depend on the order of commands, not on the size of the group. */
@@ -46,7 +46,7 @@ const waitingMax = 24
 const atOnceMax = 12
 /** Sessions must expire soon, because a run lasts only about a second. */
 const ttlMs = 150
-const quick = { ...defaultConfig, ttlMsMin: ttlMs }
+const quick = { ...defaultSettings, ttlMsMin: ttlMs }
 /** Clients release or resend only this many of the latest requests. */
 const latestMax = 12
 
@@ -65,7 +65,7 @@ class Clients {
 
   #begin({ submit }: Client): void {
     this.#hasBegun = true
-    submit('configure', quick)
+    submit('$settings', quick)
     for (const id of sessions) submit('openSession', { id, client: 'all', ttlMs, lockDelayMs: 0 })
   }
 

@@ -18,7 +18,7 @@ export async function exerciseServices(group: Group, prefix: string, signal: Abo
 async function exerciseStore({ nodes, store }: Group, prefix: string): Promise<void> {
   const { submit } = nodes[0].replica.part('store')
   const caller = { name: 'ann', hasShare: false }
-  await submit.configure({ keysPerRequestMax: 5_000 })
+  await submit.$settings({ keysPerRequestMax: 5_000 })
   await submit.setAlarm(false)
   await store.put(`${prefix}compacted`, 'soon')
   await store.deletePrefix(`${prefix}compacted`)
@@ -62,7 +62,7 @@ async function exerciseLocks({ nodes }: Group, prefix: string): Promise<void> {
     const rest = { owner: id, reentrant: false, detectDeadlock: true, value: null }
     return submit.acquire({ session, id, wants, waitMs, ...rest })
   }
-  await submit.configure({ locksMax: 5_000 })
+  await submit.$settings({ locksMax: 5_000 })
   await submit.pause({ paused: false, by: 'ann' })
   for (const id of [holder, waiter, closed, ended])
     await submit.openSession({ id, client: 'ann', ttlMs: 600_000, lockDelayMs: 60_000 })
@@ -89,7 +89,7 @@ async function exerciseJobs({ nodes, jobs }: Group, prefix: string, signal: Abor
   }
   void jobs.work({ [handler]: perform }, { signal })
   const { submit } = nodes[0].replica.part('jobs')
-  await submit.configure({ jobsMax: 5_000 })
+  await submit.$settings({ jobsMax: 5_000 })
   await jobs.put(`${prefix}paused`, { cron: '0 2 * * *', timeZone: 'Europe/Berlin', handler })
   await jobs.pause(`${prefix}paused`)
   await jobs.resumeRestored()

@@ -108,8 +108,8 @@ const grow = (scrapes: Scrapes, series: RegExp, step: number): Phase[] =>
 async function fillStore(nodes: Nodes, share: number): Promise<void> {
   await finish('kv', 'put', 'large', 'x'.repeat(100_000), '--url', nodes.url(1))
   const store = nodes.node(1).replica.part('store')
-  const { bytes, config } = await store.read((state) => state)
-  await store.submit.configure({ ...config, bytesMax: Math.floor(bytes / share) })
+  const { bytes } = await store.read((state) => state)
+  await store.submit.$settings({ bytesMax: Math.floor(bytes / share) })
 }
 
 testIncident(

@@ -51,7 +51,7 @@ const { suite, test: inBrowser } = pageSuite('settings on the web page')
 inBrowser(
   'an operator changes a setting, sees why a value is refused, and restores the default',
   async (context) => {
-    const ttlMsMax = (): number => context.group.node(1).replica.state.locks.config.ttlMsMax
+    const ttlMsMax = (): number => context.group.node(1).replica.state.locks.settings.ttlMsMax
     const page = await context.show('settings')
     await page.getByRole('button', { name: 'Change locks.ttlMsMax' }).click()
     await page.getByLabel('Value').fill('1000')

@@ -7,7 +7,6 @@ import { text } from 'node:stream/consumers'
 import { decodeValue, type KeyChange, ServiceError, StoreClient } from '@quorate/client'
 import { suite } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
-import { defaultConfig } from './machine/config.ts'
 import { type Context as GroupContext, openNodes } from './server/three-nodes.test-support.ts'
 
 interface Context extends GroupContext {
@@ -132,7 +131,7 @@ test('the history of a key has each change, over several pages, until it is comp
 test('a prefix with more keys than one request may change is deleted in parts', async ({ client, group }) => {
   const contents = ['a', 'a/1', 'a/2', 'a/3', 'a0'].map((key) => ({ key, value: '' }))
   await client.putAll(contents)
-  await group.node(1).replica.submit.configure({ ...defaultConfig, keysPerRequestMax: 2 })
+  await group.node(1).replica.submit.$settings({ keysPerRequestMax: 2 })
   is(await codeOf(client.putAll(contents)), 'too-large')
   is(await codeOf(client.deletePrefix('')), 'bad-request')
   is(await client.deletePrefix('a/'), 3)

@@ -9,6 +9,7 @@ import { Revision } from './machine/changes.ts'
 import { sweep } from './machine/compaction.ts'
 import { store } from './machine/machine.ts'
 import type { RangeQuery } from './machine/reads.ts'
+import { defaultSettings } from './machine/settings.ts'
 import { initialState, oneKey } from './machine/state.ts'
 import { type Comparison, inspect, type Operation, readResult } from './machine/transactions.ts'
 import { Watches } from './server/watches.ts'
@@ -61,7 +62,7 @@ test('a comparison of values counts once for each key of its range', () => {
 })
 
 test('a compaction drops long values in several log entries', () => {
-  const state = initialState()
+  const state = { ...initialState(), settings: defaultSettings }
   const ctx = { timeOfDay: 0, schedule() {} } as unknown as Context
   for (let count = 0; count < 21; count++) new Revision(state, ctx, null).put('a', mebibyte, null)
   const left = [1, 2, 3].map(() => {

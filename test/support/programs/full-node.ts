@@ -52,7 +52,7 @@ serve({
     void (await (stateKinds[kind] as StateKind).clear(node.replica, ids.splice(0))),
   async openSession() {
     const { submit } = node.replica.part('locks')
-    await submit.configure({ ttlMsMax: 1e9 })
+    await submit.$settings({ ttlMsMax: 1e9 })
     await submit.openSession({ id: 'renewed', client: 'ann', ttlMs: 1e9, lockDelayMs: 0 })
   },
   renew: async () => (await node.replica.part('locks').submit.keepAlive(['renewed']))[0],

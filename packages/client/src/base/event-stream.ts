@@ -4,11 +4,12 @@
 // Most streams start with an event. If a stream ends without any event, a proxy may have held its events back. The
 // caller then gets `missed`, whose data is `{}`.
 
+import { pause } from '@quorate/lease/internal'
 import { createParser, type EventSourceMessage } from 'eventsource-parser'
 import { throwIfAborted } from './abort.ts'
 import { errorOf, failureOf, ServiceError } from './errors.ts'
 import type { Node } from './node.ts'
-import { type FinalResponse, type Nodes, type Policy, pause } from './nodes.ts'
+import type { FinalResponse, Nodes, Policy } from './nodes.ts'
 import type { Request } from './request.ts'
 
 export interface ServiceEvent {

@@ -6,10 +6,16 @@ import { describeApplication as describe } from '#transport'
 /** Names this process and its host; `undefined` in a browser. */
 export const describeApplication: (file?: string) => string | undefined = describe
 
-export { TransientMap } from '@quorate/lease/internal'
+export {
+  durationForm,
+  formatBytes,
+  parseDuration,
+  parseSize,
+  pause,
+  TransientMap,
+} from '@quorate/lease/internal'
 export { connectAdmin, connectThrough } from '../connect.ts'
 export { type InputOf, type ResultOf, ServiceCalls } from './calls.ts'
-export { durationForm, parseDuration } from './durations.ts'
 export { encodeJson } from './encode.ts'
 export { errorOf, failureOf, reasonOf, resultOf } from './errors.ts'
 export { backupType } from './http-channel.ts'
@@ -27,10 +33,9 @@ export {
 } from './messages.ts'
 export { placeholder, protectNames } from './names.ts'
 export { Node, type NodeRequest } from './node.ts'
-export { longWaitMs, Nodes, pause } from './nodes.ts'
+export { longWaitMs, Nodes } from './nodes.ts'
 export { isRenewal } from './renewals.ts'
 export type { NodeResponse, Request } from './request.ts'
-export { formatBytes, parseSize } from './sizes.ts'
 export { NoResponse } from './transport.ts'
 export { type Codec, fromPlainForm, plainJson, typedJson } from './values.ts'
 export { readBatches } from './watches.ts'

@@ -1,8 +1,9 @@
 // Live values: each keeps the current result of a watch, for as long as it has subscribers.
 
+import { pause } from '@quorate/lease/internal'
 import { checkSignalOption, type SignalOptions, throwIfAborted } from './abort.ts'
 import { ServiceError } from './errors.ts'
-import { type Nodes, pause } from './nodes.ts'
+import type { Nodes } from './nodes.ts'
 import type { Request } from './request.ts'
 import type { Codec } from './values.ts'
 import { type Batch, type Change, hasRows, readBatches } from './watches.ts'

@@ -1,8 +1,8 @@
 // The nodes of a service, and the one loop that repeats requests. The client asks the same URL until that stops responding,
 // and then the next. So each request must be harmless when it is applied twice, or go through `ExactlyOnce`.
 
-import { allowManyListeners } from '@quorate/lease/internal'
-import { checkSignalOption, type SignalOptions } from './abort.ts'
+import { pause } from '@quorate/lease/internal'
+import { checkSignalOption } from './abort.ts'
 import { Silence, type Timeouts } from './attempt.ts'
 import { Credentials } from './credentials.ts'
 import { checkDuration } from './encode.ts'
@@ -323,21 +323,4 @@ function renewCredentials({ node, attempt: { credentials: used }, result }: Ende
   const isDenied =
     !(result instanceof NoResponse) && (isFromNode(result) ? result.status === 401 : isDenial(result))
   return used !== null && (isUnsent || isDenied) && node.credentials.renew(used, isDenied)
-}
-
-/** Resolves after `ms`, or earlier when the signal fires. */
-export function pause(ms: number, options: SignalOptions = {}): Promise<void> {
-  checkSignalOption(options)
-  const { signal } = options
-  if (signal?.aborted) return Promise.resolve()
-  return new Promise((resolve) => {
-    const end = (): void => {
-      clearTimeout(timer)
-      signal?.removeEventListener('abort', end)
-      resolve()
-    }
-    const timer = setTimeout(end, Math.max(0, ms))
-    if (signal !== undefined) allowManyListeners(signal)
-    signal?.addEventListener('abort', end)
-  })
 }

@@ -5,11 +5,12 @@
 // application or the node is cut off.
 
 import { Lease, RenewableLease } from '@quorate/lease'
+import { pause } from '@quorate/lease/internal'
 import type { ServiceCalls } from '../base/calls.ts'
 import { rejectField } from '../base/encode.ts'
 import { failureOf } from '../base/errors.ts'
 import type { Node } from '../base/node.ts'
-import { type FinalResponse, pause } from '../base/nodes.ts'
+import type { FinalResponse } from '../base/nodes.ts'
 import type { HandlerRun, JobsOperations, RunLease } from '../types.ts'
 import { Output } from './output.ts'
 

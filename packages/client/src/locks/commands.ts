@@ -4,6 +4,7 @@
 // rejects late commands with a lower generation.
 
 import type { RenewableLease } from '@quorate/lease'
+import { pause } from '@quorate/lease/internal'
 import {
   type HoldOptions,
   type InputOf,
@@ -12,7 +13,7 @@ import {
   ServiceRejection,
 } from '../base/calls.ts'
 import { failureOf, ServiceError } from '../base/errors.ts'
-import { type FinalResponse, pause, type RetryOptions } from '../base/nodes.ts'
+import type { FinalResponse, RetryOptions } from '../base/nodes.ts'
 import type { Request } from '../base/request.ts'
 import type { LocksOperations, RequestStatus } from '../types.ts'
 

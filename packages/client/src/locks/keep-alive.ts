@@ -1,7 +1,8 @@
 // Keeps a session alive. Each confirmed renewal extends the client's lease, and names the TTL by which it does.
 
+import { pause } from '@quorate/lease/internal'
 import { failureOf } from '../base/errors.ts'
-import { type FinalResponse, pause } from '../base/nodes.ts'
+import type { FinalResponse } from '../base/nodes.ts'
 import type { Commands } from './commands.ts'
 import { renewalDelayMs } from './session-ttl.ts'
 

@@ -2,8 +2,8 @@
 // It may miss events, so all locks are checked whenever a stream starts, and every few seconds while there is no
 // stream.
 
+import { pause } from '@quorate/lease/internal'
 import { ServiceError } from '../base/errors.ts'
-import { pause } from '../base/nodes.ts'
 import type { Commands } from './commands.ts'
 import type { Lock } from './lock.ts'
 

@@ -34,6 +34,7 @@ import {
   resultResponse,
 } from './responses.ts'
 import type { MembershipChange } from './sessions.ts'
+import type { ResetSetting } from './settings/settings.ts'
 import { canServeAnotherCommand, checkDraft, checkState, peekState } from './state-check.ts'
 import { StateTables } from './tables/state-tables.ts'
 import type { TableTree } from './tables/table-tree.ts'
@@ -61,6 +62,8 @@ export interface MachineFunctions {
   readonly onMembership: readonly MembershipFunction[]
   /** Returns the state that replaces one of the previous version. Without this function, the state stays as it is. */
   readonly migrate: ((old: unknown, context: EntryContext) => unknown) | undefined
+  /** Returns `state` with the settings of `old`, as far as this version accepts them. It reports the others. */
+  carrySettings(old: unknown, state: unknown, report: (reset: ResetSetting) => void): unknown
 }
 
 interface Batch {
@@ -146,12 +149,12 @@ export class ApplicationState {
   }
 
   /** Fills this empty state by migrating `old`, the state of the previous version as readers see it. */
-  migrateFrom(old: unknown, context: EntryContext): void {
-    const { migrate = () => old } = this.functions
+  migrateFrom(old: unknown, context: EntryContext, report: (reset: ResetSetting) => void): void {
+    const { migrate = () => old, carrySettings } = this.functions
     // One entry can run several migrations. The version serves as the index of the call, so that each migration draws
     // different random numbers.
     context.beginCall(this.#machine.version, 'migrate')
-    const migrated = this.#guarded(() => migrate(old, context), true)
+    const migrated = this.#guarded(() => carrySettings(old, migrate(old, context), report), true)
     context.endCall()
     checkIsState(migrated)
     this.#checkAndReplace(this.#indexed(this.#tables.adopt(migrated, 'The migrated state'), this.#machine))

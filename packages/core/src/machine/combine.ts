@@ -100,6 +100,7 @@ export function combine<const All extends Parts, Previous extends Machine | unde
     inputs: new Map(all.flatMap((part) => part.prefixed(part.machine.inputs))),
     effects: new Map(all.flatMap((part) => part.prefixed(part.machine.effects))),
     rejections: rejectionsOf(all),
+    settings: null,
     functions: combineFunctions(all, partsOf(previous)),
     open: () => new ApplicationState(machine),
   }
@@ -179,6 +180,14 @@ function combineFunctions(parts: readonly Part[], before: Parts): MachineFunctio
       context.enterPart(null)
       return state
     },
+    carrySettings: (old, state, report) => ({
+      ...(state as object),
+      ...combineStates((part) =>
+        part.functions.carrySettings(part.stateIn(old), part.stateIn(state), (reset) =>
+          report({ ...reset, name: `${part.name}.${reset.name}` }),
+        ),
+      ),
+    }),
   }
 }
 

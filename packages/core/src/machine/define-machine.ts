@@ -17,6 +17,14 @@ import { type GivenInput, inputParser, type ParsedInput, type Schema } from './i
 import type { Draft, Immutable } from './mutability.ts'
 import { checkRejections, forbidUndeclaredCodes, type ReservedRejectionCode } from './rejections.ts'
 import type { MembershipChange } from './sessions.ts'
+import { SettingsSchema } from './settings/schema.ts'
+import {
+  addSettings,
+  type SettingsOf,
+  type WithSettings,
+  type WithSettingsCommand,
+  withoutSettings,
+} from './settings/settings.ts'
 import type { CheckedVersion, MigratedState, MigrateRule, Reusable } from './successor.ts'
 import type { ReadonlyTable, Table } from './tables/table.ts'
 import { checkVersions } from './versions.ts'
@@ -58,6 +66,8 @@ export function defineMachine<
   Code extends string = string,
   Previous extends Machine | undefined = undefined,
   Membership = unknown,
+  Settings = unknown,
+  OnSettings = unknown,
 >(
   definition: MachineDefinition<
     State,
@@ -71,10 +81,24 @@ export function defineMachine<
     Event,
     Code,
     Previous,
-    Membership
+    Membership,
+    Settings,
+    OnSettings
   > &
     NoInfer<MigrateRule<Previous, State, Event>>,
-): DefinedMachine<State, All, Timers, Inputs, Effects, Event, Code, NoInfer<Previous>, Membership> {
+): DefinedMachine<
+  State,
+  All,
+  Timers,
+  Inputs,
+  Effects,
+  Event,
+  Code,
+  NoInfer<Previous>,
+  Membership,
+  NoInfer<Settings>,
+  OnSettings
+> {
   if (typeof definition !== 'object' || definition === null)
     badOption('defineMachine needs a definition with at least name, version, initial and reducers')
   failOnProblem('defineMachine: ', unknownName(Object.keys(definition), definitionNames, 'option '))
@@ -84,7 +108,8 @@ export function defineMachine<
   checkVersions(name, version, previous)
   checkEvents(definition.events)
   const rejections = checkRejections(definition.rejections)
-  const functions = checkFunctions(definition, rejections)
+  const settings = definition.settings === undefined ? null : new SettingsSchema(definition.settings)
+  const functions = checkFunctions(definition, rejections, settings)
   if (migrate !== undefined && previous === undefined)
     badOption(
       `machine '${name}' has migrate, but no previous. Name the version whose state it migrates, or remove it`,
@@ -99,10 +124,23 @@ export function defineMachine<
     parseInput: inputParser(definition.inputs ?? {}, functions.reducers),
     effects: effectRules(definition.effects ?? {}),
     rejections,
+    settings,
     functions,
     open: () => new ApplicationState(machine),
   }
-  return machine as DefinedMachine<State, All, Timers, Inputs, Effects, Event, Code, Previous, Membership>
+  return machine as DefinedMachine<
+    State,
+    All,
+    Timers,
+    Inputs,
+    Effects,
+    Event,
+    Code,
+    Previous,
+    Membership,
+    Settings,
+    OnSettings
+  >
 }
 
 /** The result of `defineMachine`. */
@@ -116,9 +154,11 @@ export interface DefinedMachine<
   Code extends string,
   Previous extends Machine | undefined,
   Membership,
+  Settings,
+  OnSettings,
 > extends Machine<
-    ReadonlyState<State>,
-    ReducerCommands<All, Inputs>,
+    WithSettings<ReadonlyState<State>, Settings>,
+    WithSettingsCommand<ReducerCommands<All, Inputs>, Settings>,
     EffectWork<Effects>,
     Immutable<Event>,
     Code | ReservedRejectionCode
@@ -136,6 +176,8 @@ export interface DefinedMachine<
     'name' | 'initial' | 'events' | 'limits'
   > &
     (string extends Code ? unknown : { readonly rejections: readonly Code[] }) &
+    (unknown extends Settings ? unknown : { readonly settings: Settings }) &
+    Reusable<unknown extends OnSettings ? unknown : { readonly onSettings: OnSettings }> &
     Reusable<unknown extends Membership ? unknown : { readonly onMembership: Membership }> & {
       readonly timers: Reusable<OrEmpty<Timers>>
       readonly effects: { readonly [Name in keyof OrEmpty<Effects>]: Reusable<OrEmpty<Effects>[Name]> }
@@ -174,7 +216,12 @@ export type Reducer<
   Effects = AnyEffects,
   Event = unknown,
   Code extends string = string,
-> = (state: DraftState<State>, input: Input, context: Context<Timers, Effects, Event, Code>) => unknown
+  Settings = unknown,
+> = (
+  state: WithSettings<DraftState<State>, Settings>,
+  input: Input,
+  context: Context<Timers, Effects, Event, Code>,
+) => unknown
 
 /** The argument of `defineMachine`. */
 export interface MachineDefinition<
@@ -190,6 +237,8 @@ export interface MachineDefinition<
   Code extends string = string,
   Previous = Machine | undefined,
   Membership = unknown,
+  Settings = unknown,
+  OnSettings = unknown,
 > {
   /** Identifies the machine for replicas and stored data. It must never change. */
   readonly name: string
@@ -197,12 +246,38 @@ export interface MachineDefinition<
    * A positive integer. Raise it by one if a change makes the same commands lead to another state or other results.
    * If this version does not fit `previous`, or the functions that it inherits, the compiler says so here.
    */
-  readonly version: NoInfer<CheckedVersion<Previous, State, All, Timers, Effects, Event, Code, Membership>>
+  readonly version: NoInfer<
+    CheckedVersion<
+      Previous,
+      WithSettings<State, Settings>,
+      All,
+      Timers,
+      Effects,
+      Event,
+      Code,
+      Membership,
+      OnSettings
+    >
+  >
   /**
    * The machine with the version before this one, unchanged. The group runs it until all voters have this version.
    * Timers and effects that are pending then continue with this version's functions of the same names.
    */
   readonly previous?: Previous
+  /**
+   * Values that operators can change while the group runs. They appear in the state as the read-only field `settings`.
+   * Declare them with a Standard Schema of an object. Each is a number, a boolean or a string, and has a default.
+   *
+   * ```ts
+   * settings: z.object({ step: z.int().default(1) }),
+   * reducers: { add: (state) => (state.value += state.settings.step) },
+   * ```
+   *
+   * The built-in command `$settings` changes them. `shareSettings` of `@quorate/cmap-config` submits it for each change in
+   * Corosync's map. Every replica runs the schema, so the rules for reducers apply to it, and a change of it needs a new
+   * version. The values survive the switch without code in `migrate`. See docs/configuration.md.
+   */
+  readonly settings?: Settings & Schema
   /** Returns the state in which a group starts. It must be the same on every node. */
   initial(): State
   /**
@@ -227,7 +302,9 @@ export interface MachineDefinition<
       never,
       Record<TimerNames, AnyTimers>,
       Record<EffectNames, AnyEffects>,
-      NoInfer<Immutable<Event>>
+      NoInfer<Immutable<Event>>,
+      string,
+      NoInfer<Settings>
     >
   }
   /**
@@ -238,7 +315,7 @@ export interface MachineDefinition<
    */
   readonly effects?: Effects & {
     readonly [Name in EffectNames]: EffectDefinition<
-      DraftState<NoInfer<State>>,
+      OwnState<State, Settings>,
       Context<NoInfer<Timers>, Record<EffectNames, AnyEffects>, NoInfer<Immutable<Event>>>
     >
   }
@@ -265,14 +342,25 @@ export interface MachineDefinition<
       NoInfer<Timers>,
       NoInfer<Effects>,
       NoInfer<Immutable<Event>>,
-      NoInfer<Code>
+      NoInfer<Code>,
+      NoInfer<Settings>
     >
   }
   /** Called when processes join or leave the group, at the same log entry on every replica. */
   readonly onMembership?: Membership &
     ((
-      state: DraftState<NoInfer<State>>,
+      state: OwnState<State, Settings>,
       change: MembershipChange,
+      context: OwnContext<Timers, Effects, Event>,
+    ) => void)
+  /**
+   * Called within the command that has changed `state.settings`, for example to schedule a timer again. If it throws,
+   * the settings stay as they were. It is not called for the defaults of a new group, nor at a switch of versions.
+   */
+  readonly onSettings?: OnSettings &
+    ((
+      state: OwnState<State, Settings>,
+      before: SettingsOf<NoInfer<Settings>>,
       context: OwnContext<Timers, Effects, Event>,
     ) => void)
   /**
@@ -293,6 +381,8 @@ export interface MachineDefinition<
   /** Omitted limits have their defaults (see `defaultMachineLimits`). */
   readonly limits?: Partial<MachineLimits>
 }
+
+type OwnState<State, Settings> = WithSettings<DraftState<NoInfer<State>>, NoInfer<Settings>>
 
 type OwnContext<Timers, Effects, Event> = Context<
   NoInfer<Timers>,
@@ -357,6 +447,8 @@ export interface Machine<
   readonly effects: ReadonlyMap<string, EffectRules>
   /** The codes that the machine declares, and the reserved ones. `null` if it declares none, and so allows any code. */
   readonly rejections: readonly Code[] | null
+  /** `null` if the machine declares no settings. In a combined machine, only the parts have settings. */
+  readonly settings: SettingsSchema | null
   /** Only Quorate calls these. */
   readonly functions: MachineFunctions
   /**
@@ -433,6 +525,7 @@ const definitionNames = namesOf<AnyDefinition>({
   name: true,
   version: true,
   previous: true,
+  settings: true,
   initial: true,
   events: true,
   rejections: true,
@@ -441,15 +534,18 @@ const definitionNames = namesOf<AnyDefinition>({
   inputs: true,
   reducers: true,
   onMembership: true,
+  onSettings: true,
   migrate: true,
   limits: true,
 })
 
 type AnyDefinition = MachineDefinition<unknown, unknown>
+type UncheckedDefinition = { readonly [Option in keyof AnyDefinition]: unknown }
 
 function checkFunctions(
-  definition: { readonly [Option in keyof AnyDefinition]: unknown },
+  definition: UncheckedDefinition,
   rejections: Machine['rejections'],
+  settings: Machine['settings'],
 ): MachineFunctions {
   const { name, initial, reducers, onMembership, migrate } = definition
   const [timers, effects] = [definition.timers ?? {}, definition.effects ?? {}]
@@ -471,7 +567,7 @@ function checkFunctions(
   if (Object.hasOwn(reducers, 'then'))
     badOption("no command can be named 'then', because `await replica.submit` would submit it")
   // The cast is needed because the compiler cannot check commands that come from the log.
-  return {
+  const functions = {
     hasParts: false,
     reducers: reducerMap(reducers, rejections),
     timers: reducerMap(timers),
@@ -480,6 +576,19 @@ function checkFunctions(
     onMembership: onMembership === undefined ? [] : [onMembership],
     migrate,
   } as unknown as MachineFunctions
+  return completeFunctions(functions, settings, definition)
+}
+
+function completeFunctions(
+  functions: MachineFunctions,
+  settings: Machine['settings'],
+  { name, previous, onSettings }: UncheckedDefinition,
+): MachineFunctions {
+  if (onSettings !== undefined) checkReducer('hook onSettings', onSettings)
+  if (settings !== null) return addSettings(functions, settings, onSettings as ReducerFunction | undefined)
+  if (onSettings !== undefined)
+    badOption(`machine '${name}' has onSettings, but no settings. Declare them, or remove it`)
+  return withoutSettings(functions, Boolean((previous as Machine | undefined)?.settings))
 }
 
 const reducerMap = (

@@ -18,6 +18,7 @@ import { explain, type Phase } from './machine-failure.ts'
 import type { MachineView } from './machine-view.ts'
 import type { ReplicatedState } from './replicated-state.ts'
 import { type CommandResponse, notCalled, RejectedResponse } from './responses.ts'
+import { settingsCommand } from './settings/settings.ts'
 import { internalsOf, Table } from './tables/table.ts'
 
 /** Limits of `replica.history`. When one is reached, the oldest entries are dropped. */
@@ -345,13 +346,13 @@ export class HistoryLog {
     else this.#calls = []
   }
 
-  /** Returns what an entry did, without the commands of Quorate itself. */
+  /** Returns what an entry did, without the commands of Quorate itself, except for changes of settings. */
   recordsOf(calls: readonly Calls[], version: number): HistoryRecord[] {
     return calls.flatMap(({ phase, origin, commands, responses, errors }) =>
       [...callsOf({ commands, count: responses.length }, version)].flatMap(
         ({ name: fullName, input, caller }, place) => {
           const response = responses[place]
-          if (response === notCalled || isReserved(fullName)) return []
+          if (response === notCalled || (isReserved(fullName) && fullName !== settingsCommand)) return []
           const end = this.#hasParts ? fullName.indexOf('/') : -1
           const [part, name] = [end < 0 ? null : fullName.slice(0, end), fullName.slice(end + 1)]
           const outcome = outcomeOf(response, errors[place])

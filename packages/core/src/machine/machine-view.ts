@@ -7,7 +7,9 @@ import { partsOf } from './combine.ts'
 import type { InputVariant } from './commands.ts'
 import { type PartEvent, partPrefix } from './context.ts'
 import type { Machine } from './define-machine.ts'
+import { hasFields } from './reads/read-set.ts'
 import { ReplicatedState } from './replicated-state.ts'
+import { findSettings } from './settings/settings.ts'
 import { findVersion, listVersions, migratesFrom } from './versions.ts'
 
 /** A command that is ready to be encoded. */
@@ -34,7 +36,8 @@ export class MachineView {
   readonly #latest: Machine
   /** Made only once, because `subscribe` would report a new object as a change. */
   #initial: unknown
-  readonly #combinedStates = new WeakMap<object, unknown>()
+  /** States and settings of an older version, each with the one that this view shows instead. */
+  readonly #standIns = new WeakMap<object, unknown>()
 
   constructor(latest: Machine, machine: Machine = latest, part: string | null = null) {
     this.#latest = latest
@@ -71,8 +74,9 @@ export class MachineView {
     const running = this.#running(groupVersion)
     if (this.parts.size > 0 && (running as Machine).version < this.machine.version)
       return this.#combine(state as object, groupVersion)
-    if (this.#fits(running)) return this.part === null ? state : (state as Record<string, unknown>)[this.part]
-    return this.initial
+    if (!this.#fits(running)) return this.initial
+    const own = this.part === null ? state : (state as Record<string, unknown>)[this.part]
+    return running.version === this.machine.version ? own : this.#carrySettings(own as object)
   }
 
   /** Returns the events that belong to this view, among those of one entry. */
@@ -159,11 +163,24 @@ export class MachineView {
   }
 
   #combine(state: object, groupVersion: number): unknown {
-    if (!this.#combinedStates.has(state)) {
-      const parts = [...this.parts].map(([name, part]) => [name, part.select(state, groupVersion)])
-      this.#combinedStates.set(state, Object.freeze(Object.fromEntries(parts)))
-    }
-    return this.#combinedStates.get(state)
+    return this.#standIn(state, () =>
+      Object.fromEntries([...this.parts].map(([name, part]) => [name, part.select(state, groupVersion)])),
+    )
+  }
+
+  /** A new setting needs no `migrate`. So before the switch, readers see the settings as they will be after it. */
+  #carrySettings(state: object): unknown {
+    const { settings: schema } = this.machine
+    if (schema === null) return state
+    const old = findSettings(state)
+    const settings = hasFields(old) ? this.#standIn(old, () => schema.carryOver(old).values) : schema.defaults
+    return this.#standIn(state, () => ({ ...state, settings }))
+  }
+
+  /** Returns the same object each time, because `subscribe` would report a new one as a change. */
+  #standIn(old: object, make: () => object): unknown {
+    if (!this.#standIns.has(old)) this.#standIns.set(old, Object.freeze(make()))
+    return this.#standIns.get(old)
   }
 
   #takes(command: string, groupVersion: number): boolean {

@@ -9,6 +9,7 @@ import { runGuarded } from './determinism/guard.ts'
 import { type Effects, isReserved } from './effects/effects.ts'
 import type { GroupState } from './group-state.ts'
 import type { MachineFailure } from './machine-failure.ts'
+import type { ResetSetting } from './settings/settings.ts'
 import { decodeTimer, type Timers } from './timers.ts'
 import { findVersion } from './versions.ts'
 
@@ -22,6 +23,7 @@ export interface Migration {
   readonly group: GroupState
   /** Events that `migrate` has emitted. */
   readonly events: readonly unknown[]
+  readonly resetSettings: readonly ResetSetting[]
 }
 
 /** Migrates version by version, up to `target` or until a step fails. Does not change its arguments. */
@@ -31,7 +33,14 @@ export function migrate(
   application: ApplicationState,
   target: number,
 ): Migration {
-  let done: Migration = { version: group.versions.machine, failure: null, application, group, events: [] }
+  let done: Migration = {
+    version: group.versions.machine,
+    failure: null,
+    application,
+    group,
+    events: [],
+    resetSettings: [],
+  }
   while (done.version < target && done.failure === null)
     done = step(done, findVersion(machine, done.version + 1))
   return done
@@ -50,9 +59,11 @@ function step(before: Migration, next: Machine): Migration {
     effects,
     application,
   })
+  const resetSettings = [...before.resetSettings]
   context.beginPhase('migration')
   try {
-    const run = (): void => application.migrateFrom(before.application.state, context)
+    const run = (): void =>
+      application.migrateFrom(before.application.state, context, (reset) => resetSettings.push(reset))
     if (group.guard) runGuarded(run)
     else run()
     checkPendingWork(next, timers, effects)
@@ -71,6 +82,7 @@ function step(before: Migration, next: Machine): Migration {
     application,
     group: { ...group, timers, effects, revision: context.revisionMax },
     events: [...before.events, ...context.events],
+    resetSettings,
   }
 }
 

@@ -41,6 +41,7 @@ import { Pacer, runSteps, type Steps } from './pacer.ts'
 import { type CommandOutcome, type CommandResponse, outcomesOf } from './responses.ts'
 import { skipRevisions } from './revisions.ts'
 import { type GroupMember, membershipChange, type Session } from './sessions.ts'
+import type { ResetSetting } from './settings/settings.ts'
 import { type CronTimer, DueTimers, type Timers } from './timers.ts'
 import { callInitial, findVersion } from './versions.ts'
 
@@ -52,6 +53,8 @@ export interface Applied {
   readonly events: readonly unknown[]
   /** Errors that functions of the machine threw. Their changes were undone. */
   readonly failures: readonly MachineFailure[]
+  /** Only an entry that switches to another version has these. */
+  readonly resetSettings?: readonly ResetSetting[]
 }
 
 /** Estimated memory of the replicated state, in bytes. It is equal on all replicas. */
@@ -260,7 +263,8 @@ export class ReplicatedState<State = unknown> {
     this.#group = migration.group
     this.#application = migration.application
     try {
-      return runSteps(this.#apply(index, body, own, new Pacer(), migration.events))
+      const applied = runSteps(this.#apply(index, body, own, new Pacer(), migration.events))
+      return { ...applied, resetSettings: migration.resetSettings }
     } catch (error) {
       this.#group = group
       this.#application = application

@@ -48,6 +48,12 @@ export function canServeAnotherCommand(draft: object): boolean {
   return callbacks_.length === scope_.drafts_.length
 }
 
+/** Returns the object behind a draft that nobody has changed, and any other value as it is. */
+export function unwrapIfUnchanged<T>(value: T): T {
+  const drafted: DraftRecord | undefined = (value as Draft | undefined)?.[record]
+  return drafted?.modified_ === false ? (drafted.base_ as T) : value
+}
+
 /** @throws {QuorateError} `BadOption`: reducers have added a long array with holes, or a very deep object */
 export function checkDraft(draft: object): void {
   for (const each of (draft as Draft)[record].scope_.drafts_) {

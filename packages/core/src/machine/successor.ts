@@ -33,15 +33,17 @@ type WithAnyContext<Args extends readonly unknown[]> = {
 }
 
 /** The type of `version`. If a rule is broken, it is the message, so that the first line of the error quotes it. */
-export type CheckedVersion<Previous, State, All, Timers, Effects, Event, Code, Membership> = NumberOr<
-  | BrokenFunctions<'reducers', All[keyof All], State, Event, Code>
-  | BrokenFunctions<'timers', Timers[keyof Timers], State, Event, string>
-  | BrokenFunctions<'effects', DoneOf<Effects[keyof Effects]>, State, Event, string>
-  | BrokenFunctions<'onMembership', Membership, State, Event, string>
-  | ([Previous] extends [Machine]
-      ? BrokenTimers<TimersOf<Previous>, Timers> | BrokenEffects<EffectsOf<Previous>, EffectWork<Effects>>
-      : never)
->
+export type CheckedVersion<Previous, State, All, Timers, Effects, Event, Code, Membership, OnSettings> =
+  NumberOr<
+    | BrokenFunctions<'reducers', All[keyof All], State, Event, Code>
+    | BrokenFunctions<'timers', Timers[keyof Timers], State, Event, string>
+    | BrokenFunctions<'effects', DoneOf<Effects[keyof Effects]>, State, Event, string>
+    | BrokenFunctions<'onMembership', Membership, State, Event, string>
+    | BrokenFunctions<'onSettings', OnSettings, State, Event, string>
+    | ([Previous] extends [Machine]
+        ? BrokenTimers<TimersOf<Previous>, Timers> | BrokenEffects<EffectsOf<Previous>, EffectWork<Effects>>
+        : never)
+  >
 
 type NumberOr<Message> = [Message] extends [never] ? number : Message
 

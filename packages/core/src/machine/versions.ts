@@ -10,6 +10,7 @@ import {
   type Names,
   newVersionAdvice,
 } from '../model/versions.ts'
+import type { CombinedMachine } from './combine.ts'
 import type { Machine } from './define-machine.ts'
 
 /** Returns the versions that a build with this machine can run, the oldest first. */
@@ -50,6 +51,7 @@ export function listNames(machine: Machine): Names {
       ...named('command', reducers.keys()),
       ...named('timer', timers.keys()),
       ...named('effect', effects.keys()),
+      ...listDefaults(machine),
       ...named(
         'index',
         callInitial(machine, () => machine.open().listIndexes()),
@@ -57,6 +59,15 @@ export function listNames(machine: Machine): Names {
     ].sort()
   knownNames.set(machine, names)
   return names
+}
+
+/** Each replica takes the defaults from its own build. So builds with different defaults would diverge. */
+function listDefaults(machine: Machine & Partial<Pick<CombinedMachine, 'parts'>>, prefix = ''): string[] {
+  const own = Object.entries(machine.settings?.defaults ?? {})
+  return [
+    ...own.map(([name, value]) => `setting '${prefix}${name}' with the default ${JSON.stringify(value)}`),
+    ...Object.entries(machine.parts ?? {}).flatMap(([name, part]) => listDefaults(part, `${name}.`)),
+  ]
 }
 
 /** Runs `call`, which calls the machine's `initial`, and explains its errors. */

@@ -7,20 +7,26 @@ import type { Machine } from '../machine/define-machine.ts'
 import { restoreGroupState, snapshotEncoder } from '../machine/group-state.ts'
 import { checkPendingWork } from '../machine/migration.ts'
 import { hasFields } from '../machine/reads/read-set.ts'
+import type { ResetSetting } from '../machine/settings/settings.ts'
 import { findVersion, listNames } from '../machine/versions.ts'
 import type { Stored } from '../ports/storage.ts'
 import { replayAll } from './offline-tools.ts'
 
 /**
  * Returns a snapshot of the state at the end of the stored log, which this machine accepts as its own. It keeps the timers,
- * the effects, the version, and fields that the machine lacks. New top-level fields come from `initial`.
+ * the effects, the version, and fields that the machine lacks. New top-level fields come from `initial`. Settings are
+ * treated as at a switch of versions, and `report` gets those that return to their defaults.
  *
  * Call it also before the edit. Otherwise the edited machine has to apply the log.
  *
  * @throws {QuorateError} `MachineChanged`, `UnknownReducer`: the machine cannot repeat the log, or lacks the function of a
  * pending timer or effect; `VersionTooNew`, `VersionTooOld`: it cannot run the stored version
  */
-export async function carryOver(machine: Machine, stored: Stored): Promise<Uint8Array> {
+export async function carryOver(
+  machine: Machine,
+  stored: Stored,
+  report: (reset: ResetSetting) => void,
+): Promise<Uint8Array> {
   const { replicated, changedAt } = await replayAll(machine, stored)
   if (changedAt !== null)
     throw new QuorateError('MachineChanged', `entry ${changedAt} of the log now leads to another state`)
@@ -37,7 +43,8 @@ export async function carryOver(machine: Machine, stored: Stored): Promise<Uint8
   group.limits = running.limits
   const initial = running.open()
   initial.begin(running)
-  const state = addFields(application, initial.save(), running.functions.hasParts)
+  const { hasParts, carrySettings } = running.functions
+  const state = carrySettings(application, addFields(application, initial.save(), hasParts), report)
   return snapshotEncoder(machine, group, { save: () => state }).next(Number.MAX_SAFE_INTEGER).bytes
 }
 

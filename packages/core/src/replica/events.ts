@@ -17,6 +17,7 @@ import { checkCallOptions, onGiveUp, throwIfAborted } from './call-options.ts'
 import { systemClock } from './clock.ts'
 import { describeWarning } from './describe.ts'
 import type { BlockingWork } from './loop.ts'
+import type { SettingReset } from './settings.ts'
 import type { SilentDisk, SlowConsumer, SlowFunction, VotersDiffer } from './supervision.ts'
 
 /** The replica that leads the group: see `replica.whileLeading`. */
@@ -40,6 +41,7 @@ export type Warning =
   | SilentDisk
   | MachineFailed
   | LeadingFailed
+  | SettingReset
 
 /**
  * `openReplica` waits, because another replica holds this node's vote. `replica.on` cannot report this warning, because

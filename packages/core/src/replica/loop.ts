@@ -9,6 +9,7 @@ import type { MachineFailure } from '../machine/machine-failure.ts'
 import { Pacer, type SlowCall, type Steps } from '../machine/pacer.ts'
 import type { ReplicatedState } from '../machine/replicated-state.ts'
 import type { CommandOutcome } from '../machine/responses.ts'
+import type { ResetSetting } from '../machine/settings/settings.ts'
 import type { Chain, EntryBody, Index } from '../model/entry.ts'
 import type { Member } from '../model/identity.ts'
 import { digestFormat } from '../model/storage-record.ts'
@@ -103,6 +104,7 @@ export interface LoopListener {
   emitted(index: Index, events: readonly unknown[]): void
   /** A function of the machine threw an error at this entry. Its changes were undone. */
   machineFailed(index: Index, failure: MachineFailure): void
+  settingsReset?(settings: readonly ResetSetting[]): void
   slow?(index: Index, call: SlowCall): void
   applied(index: Index): void
   /** Work follows that takes as long as the state is large, and cannot be interrupted. */
@@ -419,11 +421,12 @@ export class Loop {
       index += 1
       if (this.#pacer.isSliceOver) yield
       if (this.replicated.isMigratedBy(body)) this.#beginBlocking('migration')
-      const { events, failures } = yield* applier.apply(index, body, this.#pacer)
+      const { events, failures, resetSettings } = yield* applier.apply(index, body, this.#pacer)
       if (body.type === 'commands') this.appliedCommands += body.count
       this.compaction?.applied(payload.length, this.replicated.versions.machine)
       if (events.length > 0) this.#listener.emitted(index, events)
       for (const failure of failures) this.#listener.machineFailed(index, failure)
+      if (resetSettings !== undefined) this.#listener.settingsReset?.(resetSettings)
       this.#reportSlowCall(index)
     }
   }

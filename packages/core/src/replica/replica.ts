@@ -28,6 +28,7 @@ import { type Inspection, inspectReplica } from './inspection.ts'
 import type { Metadata } from './metadata.ts'
 import type { ForceOrder } from './options.ts'
 import type { ReplicaRuntime } from './runtime.ts'
+import { listSettingsSections, type SettingsSection } from './settings.ts'
 import { capture } from './snapshots.ts'
 import { type ReplicaStatus, statusOf } from './status.ts'
 import type { ChangeVotersOptions, VoterPlan } from './voter-changes.ts'
@@ -209,6 +210,14 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
   /** Small replicated records beside the machine's state, for the application that hosts the machine. */
   get metadata(): Metadata {
     return this.#runtime.metadata
+  }
+
+  /**
+   * The settings of the machine, or of each of its parts, for tools such as `shareSettings` of `@quorate/cmap-config`.
+   * Applications read `replica.state.settings` instead.
+   */
+  get settingsSections(): readonly SettingsSection[] {
+    return listSettingsSections(this.#runtime)
   }
 
   get status(): ReplicaStatus {

@@ -52,6 +52,7 @@ import { type CompleteOptions, completeForce, type ForceOrder } from './options.
 import { Participation } from './participation.ts'
 import { Reads } from './reads.ts'
 import { makeReport, Reporter } from './reporter.ts'
+import { describeReset } from './settings.ts'
 import { archiveOnFirstWrite, machineVersions, protocolVersions } from './stored-state.ts'
 import { Submissions } from './submissions.ts'
 import { ConsumerWatch, DiskWatch, Divergences, SlowFunctions } from './supervision.ts'
@@ -567,6 +568,9 @@ export class ReplicaRuntime {
       replayed: (index) => this.machineEvents.startAfter(index),
       emitted: (index, events) => this.machineEvents.emit(index, events),
       machineFailed: (index, failure) => this.#machineFailed(index, failure),
+      settingsReset: (settings) => {
+        for (const each of settings) this.events.publish('warning', describeReset(each))
+      },
       slow: (index, call) => this.#slowFunctions.report(index, call),
       applied: (index) => this.#applied(index),
       busy: (work) => this.events.publish('busy', { work }),

@@ -35,10 +35,10 @@ const settings = z.object({ fee: z.int().default(0) })
 const machine = defineMachine({
   name: 'bank',
   version: 1,
+  settings,
   initial: () => ({
     accounts: new Table<{ cents: number; pin: number }>(),
     tasks: [] as string[],
-    settings: settings.parse({}),
   }),
   events: declareEvents<string>(),
   rejections: ['overdrawn', 'empty'],
@@ -57,7 +57,6 @@ const machine = defineMachine({
       if (tasks.length === 0) throw ctx.rejection('empty')
       return tasks.shift() as string
     },
-    configure: (state, changes: { fee?: number }) => void Object.assign(state.settings, changes),
   },
 })
 
@@ -80,15 +79,10 @@ const ofVersion = (version: number) => ({
     seen.tokens.add(token)
     return token === `user-${version}` ? { name: 'eve' } : null
   },
-  setup(node: Pick<ServiceNode<typeof machine>, 'defer' | 'metrics' | 'shareConfig' | 'submit'>) {
+  setup(node: Pick<ServiceNode<typeof machine>, 'defer' | 'metrics'>) {
     setUp.push(version)
     node.defer(() => setUp.splice(setUp.indexOf(version), 1))
     addGauges(node.metrics, 'bank_', { version: ['Version', () => version] })
-    node.shareConfig({
-      schema: settings,
-      select: (state) => state.settings,
-      submit: (changes) => node.submit.configure(changes),
-    })
     return version
   },
 })

@@ -386,7 +386,7 @@ test('a bug of the machine is logged with its stack', async () => {
 
 test('a node can serve the parts of a combined machine, each with its own state and settings', async (context) => {
   await configure(context, { http: patientLimits, left: { most: 1 } })
-  const part = defineService({ machine: counter, setup: counterService.definition.setup })
+  const part = defineService({ machine: counter })
   const pair = combineServices({ name: 'pair', version: 1, parts: { left: part, right: part } })
   const group = await DevGroup.open(pair, { ...withMaps(context), log: null })
   await waitUntil(() => group.node(2).replica.state.left.settings.most === 1)

@@ -1,6 +1,7 @@
 // One node of a service in this process: its replica, its configuration, and its HTTP application.
 
 import { type Cmap, liveConfig, MemoryMap, nodeList, quorum, type WritableMap } from '@quorate/cmap-config'
+import { LocalMap } from '@quorate/cmap-config/internal'
 import {
   type Machine,
   openReplica,
@@ -25,7 +26,6 @@ import { countEvents, measure, measureLinks, measureSyncs } from '../admin/monit
 import { mountAdmin } from '../admin/service.ts'
 import { findDifferentSettings } from '../admin/settings/differences.ts'
 import { readValue } from '../admin/settings/fields.ts'
-import { LocalMap } from '../admin/settings/local-map.ts'
 import { Settings } from '../admin/settings/settings.ts'
 import { GroupStatus } from '../admin/status/group-status.ts'
 import { watchMemory } from '../admin/status/memory.ts'
@@ -312,7 +312,7 @@ async function open<M extends Machine>(
     { machine, status, timeline, endpoint, collectMetrics },
     listPrefixKinds(definition),
   )
-  await services.open([admin, ...mounts], () => settings.followSwitch())
+  await services.open([admin, ...mounts])
   // Two metrics with the same name must fail the start, and not each scrape after the switch to the newest versions.
   Registry.merge([
     metrics,

@@ -24,15 +24,10 @@ export class Services {
   /**
    * Runs the `setup` of each version that the group may still run. A bug in a new version thus stops only the first
    * upgraded node, and not all nodes at the switch.
-   *
-   * @param onSwitch called when other versions may have become the running ones
    */
-  async open(mounts: readonly Mount[], onSwitch: () => void): Promise<void> {
+  async open(mounts: readonly Mount[]): Promise<void> {
     for (const mount of mounts) this.all.push({ ...mount, instances: await this.#setUp(mount) })
-    const follow = (): void => {
-      this.#closeOutdated()
-      onSwitch()
-    }
+    const follow = (): void => this.#closeOutdated()
     this.#ends = (['migrated', 'current', 'primary'] as const).map((name) => this.#whole.on(name, follow))
     this.#closeOutdated()
   }

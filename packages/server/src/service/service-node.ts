@@ -45,7 +45,6 @@ export interface NodeHost {
       schema: Schema,
       owner: SettingsOwner,
     ): Promise<LiveConfig<z.output<Schema>>>
-    addForGroup(prefix: string, schema: z.ZodObject, values: GroupValues, owner: SettingsOwner): unknown
   }
 }
 
@@ -60,30 +59,6 @@ export interface NodeSettings {
 
 /** The version of a service that has declared some settings. They are in force only while it runs. */
 export type SettingsOwner = Pick<ServiceNode, 'isRunning' | 'defer'>
-
-type Values = Readonly<Record<string, SettingValue>>
-
-/** The place in the replicated state that has the values. */
-export interface GroupValues {
-  /** Returns the values as this replica has applied them. */
-  peek(): Values
-  /** Linearizable read. @throws {QuorateError} also while the group runs another version of the machine */
-  read(call: CallOptions): Promise<Values>
-  /** Changes these values atomically, and keeps all others. */
-  submit(changes: Values): Promise<unknown>
-  /** Calls `listener` after each change. Returns a function that ends this. */
-  subscribe(listener: () => void): () => void
-}
-
-/** Settings that all nodes share, as a part of the replicated state. */
-export interface SharedConfig<State, Schema extends z.ZodObject> {
-  /** Schema of the settings. Each is a number, a boolean or a string, with a default. `describe` gives its meaning. */
-  readonly schema: Schema
-  /** Returns the settings in the state. In the initial state, they have their defaults. */
-  select(state: State): z.output<Schema>
-  /** Submits the command that changes these settings in the state. Its reducer must keep the other settings. */
-  submit(changes: Partial<z.output<Schema>>): Promise<unknown>
-}
 
 /** The service for which a node stands. By default, it stands for the whole machine, in whichever version. */
 interface NodeRole<M extends Machine> {
@@ -317,39 +292,13 @@ export class ServiceNode<M extends Machine = Machine> {
 
   /**
    * Declares settings of this node alone, and returns their values, which follow the node's map. Reducers must not read
-   * them. Their names and keys are as in `shareConfig`.
+   * them: they have the machine's `settings`. A setting is called `NAME`, or `PART.NAME` in a part. By default, its key in
+   * Corosync's map starts with `quorate.GROUP.`
    *
-   * @param schema as in `SharedConfig`. A setting can also be a record of such values
+   * @param schema each setting is a number, a boolean, a string, or a record of these, and has a default
    * @throws {TypeError} the schema cannot describe settings, or a name is in use
    */
   trackConfig<Schema extends z.ZodObject>(schema: Schema): Promise<LiveConfig<z.output<Schema>>> {
     return this.#host.settings.addForNode(this.#prefix, schema, this)
-  }
-
-  /**
-   * Declares settings of the group, which reducers may read. A change on any node becomes the group's. A setting is
-   * called `NAME`, or `PART.NAME` in a part. By default, its key in Corosync's map starts with `quorate.GROUP.` Call
-   * this in `setup`.
-   *
-   * @throws {TypeError} the schema cannot describe settings, or a name is in use
-   */
-  shareConfig<Schema extends z.ZodObject>({
-    schema,
-    select,
-    submit,
-  }: SharedConfig<StateOf<M>, Schema>): void {
-    const { replica } = this
-    const selectValues = select as (state: StateOf<M>) => Values
-    this.#host.settings.addForGroup(
-      this.#prefix,
-      schema,
-      {
-        peek: () => selectValues(replica.state),
-        read: (call) => replica.read(selectValues, call),
-        submit: (changes) => submit(changes as Partial<z.output<Schema>>),
-        subscribe: (listener) => replica.subscribe(selectValues, listener),
-      },
-      this,
-    )
   }
 }

@@ -5,6 +5,7 @@ import { suite } from 'uvu'
 import { equal, is } from 'uvu/assert'
 import { unlessSample } from '../../../../test/support/sample.ts'
 import { forgetExcess } from './history.ts'
+import { defaultSettings } from './settings.ts'
 import { Jobs } from './stage.test-support.ts'
 import { type Draft, initialState, type Run, saveRun } from './state.ts'
 
@@ -56,7 +57,7 @@ test('runs older than `keepFor` are deleted when another run ends', () => {
 })
 
 test('the oldest runs are deleted if there are too many', () => {
-  const state = initialState() as Draft
+  const state = { ...initialState(), settings: defaultSettings } as Draft
   const output = { start: 0, end: 0 }
   for (const [id, endedMs] of [null, 3, 1, 2].entries())
     saveRun(state, { id, endedMs, output, account: null } as Run)

@@ -144,7 +144,7 @@ function forgetOld(state: Draft, ctx: Context, ended: Run, keepRuns: number): vo
       if (roomOf(state, account, 'endedRuns', ctx) >= 0) break
       if (run.id !== id) forget(state, run)
     }
-  forgetExcess(state, state.config.endedRunsMax)
+  forgetExcess(state, state.settings.endedRunsMax)
 }
 
 /** Deletes a few of the oldest runs if there are more than `max`. */

@@ -4,7 +4,6 @@ import type { Condition, JobSpec } from '@quorate/client'
 import type { Context } from '@quorate/core'
 import { estimateRowBytes } from '@quorate/core'
 import { restartWaiting, stop } from './attempts.ts'
-import type { Config } from './config.ts'
 import {
   checkAfter,
   type StartAfter,
@@ -18,6 +17,7 @@ import { checkLabels, labelsOf } from './nodes.ts'
 import { policyOf, whenDue } from './policy.ts'
 import { reject } from './rejections.ts'
 import { isFull, startJob, startNext } from './runs.ts'
+import type { Settings } from './settings.ts'
 import { charge, type GroupLimit, roomOf } from './shares.ts'
 import { changeJob, type Draft, isOpen, type Job, type ReadonlyJobsState, saveRun } from './state.ts'
 
@@ -100,7 +100,11 @@ function putSpec(state: Draft, input: PutInput, ctx: Context) {
 }
 
 /** Makes the checks that do not depend on other jobs. @throws {Rejection} `invalid`, `full` */
-export function checkSpec({ config: { jobSizeMax } }: ReadonlyJobsState, name: string, spec: JobSpec): void {
+export function checkSpec(
+  { settings: { jobSizeMax } }: ReadonlyJobsState,
+  name: string,
+  spec: JobSpec,
+): void {
   policyOf(spec)
   checkLabels(labelsOf(spec))
   if (sizeOf(spec) > jobSizeMax)
@@ -124,8 +128,8 @@ export function measureChange(
   state: ReadonlyJobsState,
   input: StartInput & { readonly spec?: JobSpec | undefined },
   limit: GroupLimit,
-): { setting: keyof Config; growth: number; room: number }[] {
-  const { jobs, config, specBytes } = state
+): { setting: keyof Settings; growth: number; room: number }[] {
+  const { jobs, settings, specBytes } = state
   const account = accountOf(input)
   const before = jobs.get(input.name)
   const compareWith = (old: JobSpec | undefined) => ({
@@ -135,8 +139,8 @@ export function measureChange(
   const all = compareWith(before?.spec)
   const own = compareWith(before?.account === account ? before.spec : undefined)
   return [
-    { setting: 'jobsMax', growth: all.jobs, room: config.jobsMax - jobs.size },
-    { setting: 'specBytesMax', growth: all.specBytes, room: config.specBytesMax - specBytes },
+    { setting: 'jobsMax', growth: all.jobs, room: settings.jobsMax - jobs.size },
+    { setting: 'specBytesMax', growth: all.specBytes, room: settings.specBytesMax - specBytes },
     ...(account === null ? [] : (['jobs', 'specBytes'] as const)).map((field) => ({
       setting: `${field}PerClientMax` as const,
       growth: own[field],

@@ -17,13 +17,13 @@ import {
   type StartedAttempt,
   stop,
 } from './attempts.ts'
-import { type Config, config, timersMax } from './config.ts'
 import { overdue } from './dependents.ts'
 import { clientName, due, type PauseInput, put, remove, run, setPaused, startAfter } from './jobs.ts'
 import { announce, labelsOf, noteMembers, resumeRestored } from './nodes.ts'
 import { addOutput } from './output.ts'
 import { reject, rejections } from './rejections.ts'
 import { startNext, startNextFor } from './runs.ts'
+import { settings, timersMax } from './settings.ts'
 import {
   type AttemptInput,
   type AttemptResult,
@@ -76,6 +76,7 @@ const placement = {
 export const jobs = defineMachine({
   name: 'job-service',
   version: 1,
+  settings,
   initial: initialState,
   rejections,
   limits: { timersMax, timersPerEntryMax },
@@ -107,11 +108,6 @@ export const jobs = defineMachine({
     run,
     announce,
     resumeRestored,
-
-    /** Changes settings. A lower limit ends no run and deletes no job. Old runs and output go when new ones come. */
-    configure(state, changes: Partial<Config>) {
-      state.config = config.parse({ ...state.config, ...changes })
-    },
 
     stopRun(state, { run: id, by, prefixes = [''] }: StopInput, ctx) {
       const run = state.runs.get(runKey(id))

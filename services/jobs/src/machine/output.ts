@@ -58,7 +58,7 @@ export function addOutput(state: Draft, ctx: Context, id: number, text: string, 
       dropOutput(state, run)
     }
   for (const [key] of state.outputs) {
-    if (state.outputSize <= Math.min(room, state.config.outputSizeMax)) break
+    if (state.outputSize <= Math.min(room, state.settings.outputSizeMax)) break
     dropPiece(state, key)
   }
 }

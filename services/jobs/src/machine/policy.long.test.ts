@@ -5,6 +5,7 @@ import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { concurrencyMax, policyOf, whenBusy } from './policy.ts'
 import { isFull } from './runs.ts'
+import { defaultSettings } from './settings.ts'
 import { codeOf, Jobs } from './stage.test-support.ts'
 import { type Draft, initialState, type Job, type Run, saveRun } from './state.ts'
 
@@ -193,7 +194,7 @@ test('the limit of open runs is lower for a job with a large spec', () => {
 })
 
 test('a job with many open runs leaves room for the runs of other jobs', () => {
-  const state = initialState() as Draft
+  const state = { ...initialState(), settings: defaultSettings } as Draft
   for (let id = 1; id <= 200; id++) saveRun(state, { id, job: 'many', endedMs: null, account: null } as Run)
   state.openRuns = 45_000
   equal(

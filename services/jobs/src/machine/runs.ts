@@ -29,7 +29,7 @@ const openRunsPerJobMin = 10
  * @param part the part of the job's limit that may be used
  */
 export function isFull(state: Draft, { name, spec }: Job, part: number = 1): boolean {
-  const { openRunsMax, openRunsPerJobMax } = state.config
+  const { openRunsMax, openRunsPerJobMax } = state.settings
   if (state.openRuns >= openRunsMax) return true
   const fitting = Math.ceil(openSizePerJobMax / JSON.stringify(spec).length)
   // This share leaves room for other jobs. Without it, 50 jobs with `missed: all` could reach `openRunsMax` after an

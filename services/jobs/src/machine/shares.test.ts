@@ -4,18 +4,18 @@ import type { JobSpec } from '@quorate/client'
 import { outputSizeMax } from '@quorate/client/shared'
 import { test } from 'uvu'
 import { equal, is } from 'uvu/assert'
-import { defaultConfig } from './config.ts'
 import { estimateSpecBytes } from './jobs.ts'
+import { defaultSettings } from './settings.ts'
 import { codeOf, Jobs } from './stage.test-support.ts'
 
 // It would take minutes to use up the real shares.
 const share = { jobs: 20, specBytes: 500_000, openRuns: 200, endedRuns: 60, outputSize: 3 * outputSizeMax }
-const launchedShare = defaultConfig.launchedRunsPerClientMax
+const launchedShare = defaultSettings.launchedRunsPerClientMax
 
 function openJobs(...options: ConstructorParameters<typeof Jobs>): Jobs {
   const jobs = new Jobs(...options)
   const limits = Object.entries(share).map(([field, limit]) => [`${field}PerClientMax`, limit])
-  jobs.stage.submit.configure(Object.fromEntries(limits))
+  jobs.stage.submit.$settings(Object.fromEntries(limits))
   return jobs
 }
 
@@ -103,7 +103,7 @@ test('limits that are lowered below what is in use refuse new jobs and runs, and
   const jobs = openJobs()
   for (const name of ['a', 'b', 'c']) put(jobs, name)
   for (const name of ['a', 'b']) jobs.run(name)
-  jobs.stage.submit.configure({ jobsMax: 1, openRunsMax: 1, specBytesMax: 1 })
+  jobs.stage.submit.$settings({ jobsMax: 1, openRunsMax: 1, specBytesMax: 1 })
   equal([codeOf(() => put(jobs, 'd')), codeOf(() => jobs.run('c'))], ['full', 'not-startable'])
   is(put(jobs, 'a', { command: 'ls' }).changed, true)
   equal([jobs.stage.state.jobs.size, jobs.stage.state.openRuns], [3, 2])

@@ -2,7 +2,7 @@
 // that has started it by hand, or else to the account of its job. Clients without a share have no account.
 
 import { type Context, shareMemory } from '@quorate/core'
-import { defaultConfig } from './config.ts'
+import { defaultSettings } from './settings.ts'
 import type { Draft, ReadonlyJobsState, Usage } from './state.ts'
 
 export type GroupLimit = Pick<Context, 'stateBytesMax'>
@@ -34,7 +34,7 @@ const unitBytes: Usage = { jobs: 3_000, specBytes: 1, openRuns: 3_000, endedRuns
  * The group's limit (R10.11) caps the shares that no operator has set.
  */
 export function roomOf(
-  { accounts, config }: ReadonlyJobsState,
+  { accounts, settings }: ReadonlyJobsState,
   account: string | null,
   field: keyof Usage,
   { stateBytesMax }: GroupLimit,
@@ -42,12 +42,13 @@ export function roomOf(
   if (account === null) return Number.POSITIVE_INFINITY
   const setting = `${field}PerClientMax` as const
   const most = Math.floor(shareMemory(stateBytesMax, fraction) / unitBytes[field])
-  const share = config[setting] === defaultConfig[setting] ? Math.min(config[setting], most) : config[setting]
+  const share =
+    settings[setting] === defaultSettings[setting] ? Math.min(settings[setting], most) : settings[setting]
   return share - (accounts.get(account) ?? nothing)[field]
 }
 
 /** Returns whether another run of this account may be attempted now. Attempts take up the places of nodes. */
 export const mayLaunch = (
-  { runs, config: { launchedRunsPerClientMax: limit } }: Draft,
+  { runs, settings: { launchedRunsPerClientMax: limit } }: Draft,
   account: string | null,
 ): boolean => account === null || [...runs.where('launchedFor', account, { limit })].length < limit

@@ -1,11 +1,10 @@
 // The replicated state of the jobs. Fields that end with `Ms` are times in milliseconds since 1970.
 
 import type { AttemptInfo, DescribedCause, JobSpec, RunStatus } from '@quorate/client'
-import { type DraftState, type ReadonlyState, Table } from '@quorate/core'
-import { type Config, defaultConfig } from './config.ts'
+import { type DraftState, type ReadonlyState, Table, type WithSettings } from '@quorate/core'
+import type { settings } from './settings.ts'
 
 export interface JobsState {
-  readonly config: Config
   /** Jobs by name. The index `after` finds the jobs that run after another one. */
   readonly jobs: Table<Job, { after: string }>
   /**
@@ -179,10 +178,10 @@ export interface LockTurn {
   readonly keptOn: number | null
 }
 
-export type Draft = DraftState<JobsState>
+export type Draft = WithSettings<DraftState<JobsState>, typeof settings>
 
 /** The state for code that only reads, inside or outside of reducers. */
-export type ReadonlyJobsState = ReadonlyState<JobsState>
+export type ReadonlyJobsState = WithSettings<ReadonlyState<JobsState>, typeof settings>
 
 /** Returns a key that sorts runs by id. */
 export const runKey = (id: number): string => `${id}`.padStart(12, '0')
@@ -222,7 +221,6 @@ const byAccount =
     run.account !== null && isIndexed(run) ? run.account : undefined
 
 export const initialState = (): JobsState => ({
-  config: defaultConfig,
   jobs: new Table<Job>().indexedBy({ after: ({ spec }) => spec.after }),
   runs: new Table<Run>().indexedBy({
     job: ({ job }) => job,

@@ -13,11 +13,11 @@ import { runStatus } from './schemas.ts'
 export function measure(node: JobsNode): () => void {
   addGauges(node.metrics, 'quorate_jobs_', {
     defined: ['Jobs', () => node.state.jobs.size],
-    defined_max: ['Number of jobs at which new ones are rejected', () => node.state.config.jobsMax],
+    defined_max: ['Number of jobs at which new ones are rejected', () => node.state.settings.jobsMax],
     failing: ['Jobs with a failed run since their last success', () => countJobs(node, 'isBroken')],
     overdue: ['Jobs that are overdue', () => countJobs(node, 'isOverdue')],
     open_runs: ['Runs that have not ended', () => node.state.openRuns],
-    open_runs_max: ['Limit of the runs that have not ended', () => node.state.config.openRunsMax],
+    open_runs_max: ['Limit of the runs that have not ended', () => node.state.settings.openRunsMax],
   })
   const runs = new Counter({
     name: 'quorate_jobs_runs_total',

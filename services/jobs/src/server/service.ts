@@ -1,7 +1,6 @@
 // The job service: its machine, and what clients may do with it.
 
 import { defineService } from '@quorate/server'
-import { config } from '../machine/config.ts'
 import { jobs } from '../machine/machine.ts'
 import { type RunnerOptions, runJobs } from '../runner/runner.ts'
 import type { JobsContext, JobsNode } from './define.ts'
@@ -27,11 +26,6 @@ const create = (options: Options) =>
     routes: (app, { node }) => jobMetricsRoute(app, node),
     async setup(node): Promise<JobsContext> {
       for (const end of [measure(node), reportProblems(node)]) node.defer(end)
-      node.shareConfig({
-        schema: config,
-        select: (state) => state.config,
-        submit: (settings) => node.submit.configure(settings),
-      })
       const warn = (message: string): void => node.log.warn(message)
       const liveTags = await trackTags(node)
       const given = typeof options === 'function' ? options(node) : options

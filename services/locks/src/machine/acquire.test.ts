@@ -289,8 +289,8 @@ test('an invalid request is refused and changes nothing', () => {
 
 test('requests that would exceed the configured limits are refused', () => {
   const stage = stageOf('a', 'b', 'c')
-  const { config } = stage.state
-  stage.submit.configure({ ...config, requestsPerSessionMax: 2, waitersPerLockMax: 1, locksMax: 3 })
+  const { settings } = stage.state
+  stage.submit.$settings({ ...settings, requestsPerSessionMax: 2, waitersPerLockMax: 1, locksMax: 3 })
   acquire(stage, 'a', exclusive('x'))
   isRejected(() => ask(stage, 'a', [exclusive('y'), exclusive('z')], { id: '2' }), 'too-many-requests')
   acquire(stage, 'a', exclusive('y'), { id: '2' })

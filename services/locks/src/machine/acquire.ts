@@ -190,7 +190,7 @@ function checkMode(want: Want): void {
 function checkBounds(state: Draft, { requests, client }: Session, request: Request, ctx: LockContext): void {
   const { wants } = request
   const { locks } = state
-  const { requestsPerSessionMax, locksMax } = state.config
+  const { requestsPerSessionMax, locksMax } = state.settings
   checkBytes(state, client, bytesOfRequest(request), ctx)
   if (requests + wants.length > requestsPerSessionMax)
     reject(
@@ -230,7 +230,7 @@ function wait(
 }
 
 function checkQueues(state: Draft, { wants }: Request): void {
-  const { waitersPerLockMax, waitersMax } = state.config
+  const { waitersPerLockMax, waitersMax } = state.settings
   for (const { lock } of wants)
     if (lockOf(state, lock).waiters >= waitersPerLockMax)
       reject(

@@ -21,7 +21,7 @@ const [bytesMax, bytesPerClientMax] = [250_000, 100_000]
 /** Opens a session for each client, under the client's name. */
 function stageFor(...clients: string[]): Stage {
   const stage = stageOf()
-  stage.submit.configure({ ...stage.state.config, bytesMax, bytesPerClientMax })
+  stage.submit.$settings({ bytesMax, bytesPerClientMax })
   for (const client of clients) stage.submit.openSession({ id: client, client, ttlMs, lockDelayMs: ttlMs })
   return stage
 }

@@ -7,9 +7,9 @@
 // in later entries.
 
 import { estimateRowBytes, estimateTimerBytes, shareMemory } from '@quorate/core'
-import { defaultConfig } from './config.ts'
 import type { LockContext } from './events.ts'
 import { reject } from './rejections.ts'
+import { defaultSettings } from './settings.ts'
 import {
   type Client,
   type Effort,
@@ -74,8 +74,8 @@ export function charge(state: Draft, name: string, bytes: number, sessions = 0):
 /** @throws {Rejection} `too-many-bytes`: the client, or all clients together, would exceed their limit */
 export function checkBytes(state: Draft, name: string, more: number, { stateBytesMax }: LockContext): void {
   if (more <= 0) return
-  const { bytesMax, bytesPerClientMax: given } = state.config
-  const isDefault = given === defaultConfig.bytesPerClientMax
+  const { bytesMax, bytesPerClientMax: given } = state.settings
+  const isDefault = given === defaultSettings.bytesPerClientMax
   const bytesPerClientMax = isDefault ? Math.min(given, shareMemory(stateBytesMax, clientFraction)) : given
   if (clientOf(state, name).bytes + more > bytesPerClientMax)
     reject(

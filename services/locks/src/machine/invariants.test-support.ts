@@ -6,7 +6,7 @@ import { type ReadonlyLockState, type Request, tokenKey } from './state.ts'
 import { lockOf, permitsOf } from './tables.ts'
 
 /** The part of the state that the invariants concern. */
-type Seen = Omit<ReadonlyLockState, 'audit' | 'audited' | 'config'>
+type Seen = Omit<ReadonlyLockState, 'audit' | 'audited' | 'settings'>
 
 const sessionOf = ({ sessions, ended }: Seen, id: string) => sessions.get(id) ?? ended.get(id)
 

@@ -3,12 +3,12 @@
 
 import { declareEvents, defineMachine, type Replica } from '@quorate/core'
 import { acquire, giveUp, release } from './acquire.ts'
-import { timersMax, timersPerEntryMax } from './config.ts'
 import type { LockEvent } from './events.ts'
 import { grantNext } from './grant.ts'
-import { configure, endSession, forceRelease, grantWaiting, pause, takeAway } from './operators.ts'
+import { endSession, forceRelease, grantWaiting, pause, takeAway } from './operators.ts'
 import { rejections } from './rejections.ts'
 import { clearSession, closeSession, expire, keepAlive, openSession } from './sessions.ts'
+import { settings, timersMax, timersPerEntryMax } from './settings.ts'
 import { initialState } from './state.ts'
 import { forgetDelay } from './tables.ts'
 import { proclaim, setValue } from './values.ts'
@@ -16,6 +16,7 @@ import { proclaim, setValue } from './values.ts'
 export const locks = defineMachine({
   name: 'lock-service',
   version: 1,
+  settings,
   initial: initialState,
   events: declareEvents<LockEvent>(),
   rejections,
@@ -44,7 +45,6 @@ export const locks = defineMachine({
     forceRelease,
     endSession,
     pause,
-    configure,
   },
 })
 

@@ -113,7 +113,7 @@ test('an operator can end a session', () => {
 
 test('the audit keeps the latest records', () => {
   const stage = stageOf()
-  stage.submit.configure({ ...stage.state.config, auditMax: 3 })
+  stage.submit.$settings({ auditMax: 3 })
   for (const by of ['a', 'b', 'c', 'd', 'e']) stage.submit.pause({ paused: true, by })
   equal(
     [...stage.state.audit].map(([, record]) => record),

@@ -1,8 +1,7 @@
-// The commands of operators. All but `configure` leave an audit record.
+// The commands of operators. Each leaves an audit record.
 
 import { locksOf } from './acquire.ts'
 import { countWork, hasBudget } from './budgets.ts'
-import { type Config, config } from './config.ts'
 import type { LockContext } from './events.ts'
 import { grantNext, isExpired } from './grant.ts'
 import { checkName, idLengthMax, reject } from './rejections.ts'
@@ -96,10 +95,6 @@ export function grantWaiting(state: Draft, from: string, ctx: LockContext): void
   }
 }
 
-export function configure(state: Draft, changes: Partial<Config>): void {
-  state.config = config.parse({ ...state.config, ...changes })
-}
-
 /** Yields the name of each lock that has waiters, in order. */
 function* waitedFor({ queues }: Draft, from: string): Iterable<string> {
   for (let least = from; ; ) {
@@ -123,6 +118,6 @@ function record(
   // Operators must be able to act while the memory is full, and `auditMax` bounds the records.
   allowGrowth()
   state.audit.set(ordinal(++state.audited), { atMs, by, action, details })
-  while (state.audit.size > state.config.auditMax)
+  while (state.audit.size > state.settings.auditMax)
     state.audit.delete((state.audit.first() as [string, unknown])[0])
 }

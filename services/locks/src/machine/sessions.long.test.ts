@@ -110,7 +110,7 @@ const contested = groups.filter((_, place) => place % 10 === 0)
 /** Session `a` holds 9,000 locks. Sessions `b` and `c` wait for 15 of them, `b` first. */
 function crowded(): Stage {
   const stage = stageOf()
-  stage.submit.configure({ ...stage.state.config, requestsPerSessionMax: 10_000 })
+  stage.submit.$settings({ requestsPerSessionMax: 10_000 })
   for (const id of ['a', 'b', 'c'])
     stage.submit.openSession({ ...open, id, client: id, ttlMs: id === 'a' ? ttlMs : 2 * ttlMs })
   for (const id of groups) {
@@ -206,7 +206,7 @@ test('when a session is closed, its locks are free without a delay', () => {
 
 test('the configuration limits how long a lease can be', () => {
   const stage = stageOf()
-  const { ttlMsMin, ttlMsMax } = stage.state.config
+  const { ttlMsMin, ttlMsMax } = stage.state.settings
   is(stage.submit.openSession({ ...open, id: 'a', ttlMs: 1 }).ttlMs, ttlMsMin)
   is(stage.submit.openSession({ ...open, id: 'b', ttlMs: 1e12 }).ttlMs, ttlMsMax)
   for (const wrong of [Number.NaN, -1, Number.POSITIVE_INFINITY])
@@ -223,7 +223,7 @@ test('a client that opens its session again gets the same one, but another clien
 
 test('the number of sessions is limited for each client and for all together', () => {
   const stage = stageOf('a', 'b')
-  stage.submit.configure({ ...stage.state.config, sessionsPerClientMax: 2, sessionsMax: 3 })
+  stage.submit.$settings({ sessionsPerClientMax: 2, sessionsMax: 3 })
   isRejected(() => stage.submit.openSession({ ...open, id: 'c' }), 'too-many-sessions')
   stage.submit.openSession({ ...open, id: 'c', client: 'another' })
   isRejected(() => stage.submit.openSession({ ...open, id: 'd', client: 'a third' }), 'too-many-sessions')

@@ -139,14 +139,14 @@ export function revoke(
   ctx.emit({ type: 'lost', session, id, reason })
 }
 
-const permittedTtlMs = ({ config }: Draft, ttlMs: number): number =>
-  Math.round(Math.min(Math.max(ttlMs, config.ttlMsMin), config.ttlMsMax))
+const permittedTtlMs = ({ settings }: Draft, ttlMs: number): number =>
+  Math.round(Math.min(Math.max(ttlMs, settings.ttlMsMin), settings.ttlMsMax))
 
 /** A holder may rely on exactly the time that it has asked for. */
-function checkDurations({ config }: Draft, { ttlMs, lockDelayMs }: OpenSessionInput): void {
+function checkDurations({ settings }: Draft, { ttlMs, lockDelayMs }: OpenSessionInput): void {
   for (const [field, ms, least, most, setting] of [
-    ['ttlMs', ttlMs, config.ttlMsMin, config.ttlMsMax, 'ttlMsMin and ttlMsMax'],
-    ['lockDelayMs', lockDelayMs, 0, config.lockDelayMsMax, 'lockDelayMsMax'],
+    ['ttlMs', ttlMs, settings.ttlMsMin, settings.ttlMsMax, 'ttlMsMin and ttlMsMax'],
+    ['lockDelayMs', lockDelayMs, 0, settings.lockDelayMsMax, 'lockDelayMsMax'],
   ] as const)
     if (ms !== null && (ms < least || ms > most))
       reject(
@@ -170,14 +170,14 @@ function makeSession(state: Draft, input: OpenSessionInput, ctx: LockContext): S
     expiresAtMs: ctx.now + lease,
     requests: 0,
     generation: 0,
-    lockDelayMs: Math.round(Math.min(lockDelayMs, state.config.lockDelayMsMax)),
+    lockDelayMs: Math.round(Math.min(lockDelayMs, state.settings.lockDelayMsMax)),
   }
 }
 
 function checkRoom(state: Draft, id: string, session: Session, ctx: LockContext): void {
   const { client } = session
-  const { sessions, config } = state
-  const { sessionsMax, sessionsPerClientMax } = config
+  const { sessions, settings } = state
+  const { sessionsMax, sessionsPerClientMax } = settings
   if (sessions.size >= sessionsMax)
     reject('too-many-sessions', `There are already ${sessionsMax} sessions (sessionsMax): try again later`)
   if (clientOf(state, client).sessions >= sessionsPerClientMax)

@@ -1,7 +1,7 @@
 // The replicated state: sessions, their requests, and the locks. Everything that grows is a table.
 
-import { type ReadonlyState, Table } from '@quorate/core'
-import { type Config, defaultConfig } from './config.ts'
+import { type ReadonlyState, Table, type WithSettings } from '@quorate/core'
+import type { settings } from './settings.ts'
 
 /** A client's lease on everything that it holds and waits for. */
 export interface Session {
@@ -121,7 +121,6 @@ export interface Effort {
 }
 
 export interface LockState {
-  config: Config
   readonly work: Effort
   /** True while an operator has paused all grants. An owner can still reenter a lock that it holds. */
   paused: boolean
@@ -158,10 +157,9 @@ export interface LockState {
 }
 
 /** The state for code that only reads, inside or outside of reducers. */
-export type ReadonlyLockState = ReadonlyState<LockState>
+export type ReadonlyLockState = WithSettings<ReadonlyState<LockState>, typeof settings>
 
 export const initialState = (): LockState => ({
-  config: defaultConfig,
   work: { index: 0, served: 0, searched: 0 },
   paused: false,
   lastToken: 0,

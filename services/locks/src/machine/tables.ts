@@ -1,10 +1,11 @@
 // Keeps the tables of requests and locks consistent. A waiting request is stored in the queues of its locks, and a
 // granted one among their holders. The record of a lock counts both. An unused lock has no record.
 
-import type { DraftState } from '@quorate/core'
+import type { DraftState, WithSettings } from '@quorate/core'
 import { bytesOfDelay, bytesOfRequest, charge } from './budgets.ts'
 import type { LockContext } from './events.ts'
 import { reject } from './rejections.ts'
+import type { settings } from './settings.ts'
 import {
   holderKey,
   holdsKey,
@@ -21,7 +22,7 @@ import {
   type Want,
 } from './state.ts'
 
-export type Draft = DraftState<LockState>
+export type Draft = WithSettings<DraftState<LockState>, typeof settings>
 
 const keyOf = ({ session, id }: Request): string => requestKey(session, id)
 

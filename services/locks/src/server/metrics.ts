@@ -18,12 +18,12 @@ export function measure(node: LockNode): void {
     holds: ['Locks that are held, counted once for each holder', () => node.state.holders.size],
     waiters: ['Lock requests that wait', () => node.state.waiting],
     size_bytes: ['Estimated memory for the data of clients', () => node.state.bytes],
-    quota_bytes: ['Size at which the service rejects new data', () => node.state.config.bytesMax],
+    quota_bytes: ['Size at which the service rejects new data', () => node.state.settings.bytesMax],
     paused: ['1 while an operator has paused all grants', () => Number(node.state.paused)],
   })
   const hint = 'Look for clients that do not release their locks, or raise the setting locks.bytesMax'
   node.addProblems(() =>
-    checkQuota('locks', 'The memory for locks', node.state.bytes, node.state.config.bytesMax, hint),
+    checkQuota('locks', 'The memory for locks', node.state.bytes, node.state.settings.bytesMax, hint),
   )
   const grants = new Counter({
     name: 'quorate_locks_grants_total',

@@ -77,8 +77,8 @@ test('an unknown key is refused, and the answer lists the known ones', async ({ 
 test('a request that would exceed a configured limit is refused with the right status and code', async ({
   nodes,
 }) => {
-  const { config } = nodes.replica().state
-  const set = (more: object) => nodes.replica().submit.configure({ ...config, ...more })
+  const { settings } = nodes.replica().state
+  const set = (more: object) => nodes.replica().submit.$settings({ ...settings, ...more })
   const session = await nodes.openSession()
   const [held, waits] = [await nodes.acquire(session, 'bound/held'), await nodes.openSession()]
   is(held.status, 200)

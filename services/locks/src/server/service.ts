@@ -1,7 +1,6 @@
 // The lock service: its machine, and what clients may do with it.
 
 import { defineService } from '@quorate/server'
-import { config } from '../machine/config.ts'
 import { locks } from '../machine/machine.ts'
 import { measure } from './metrics.ts'
 import { lockQueries, lockWatches } from './operations/locks.ts'
@@ -30,11 +29,6 @@ const service = defineService({
   },
   setup(node) {
     measure(node)
-    node.shareConfig({
-      schema: config,
-      select: (state) => state.config,
-      submit: (changes) => node.submit.configure(changes),
-    })
     return groupRenewals(node)
   },
 })

@@ -124,9 +124,9 @@ test('an export restores deleted keys exactly, without those that have a lease',
     { key: 'copy/\ufffd', keyBase64: Buffer.from('copy/\xff', 'latin1').toString('base64'), value: 'é\n' },
   ].map((line) => JSON.stringify(line))
   const store = nodes.node(1).replica.part('store')
-  const { config } = store.state
+  const { settings } = store.state
   // The import must find parts that are small enough.
-  await store.submit.configure({ ...config, keysPerRequestMax: 2 })
+  await store.submit.$settings({ keysPerRequestMax: 2 })
   const imported = start(['kv', 'import', '-'], { input: lines.join('\n') })
   equal([await imported.code, imported.out], [0, ['Imported 3 keys']])
   await done('put', 'copy/lock', 'x', '--ttl', '600')
@@ -139,7 +139,7 @@ test('an export restores deleted keys exactly, without those that have a lease',
     problems: ['Left out 1 key with a lease'],
   })
   equal(await done('delete', '--prefix', 'copy/'), ['Deleted 4 keys'])
-  await store.submit.configure(config)
+  await store.submit.$settings(settings)
 })
 
 test('a file with a wrong line changes nothing', async () => {

@@ -102,7 +102,7 @@ test('keys and leases move with their revisions, from an etcd and back, also as 
   match(preview.join('\n'), /^own\nWould delete 1 key\nWould import 3,\d+ keys$/)
   is((await finish('kv', 'get', 'own')).code, 0)
   // The quota has room for the keys, but not for those of an earlier attempt as well.
-  await nodes.node(1).replica.part('store').submit.configure({ bytesMax: 5_000_000 })
+  await nodes.node(1).replica.part('store').submit.$settings({ bytesMax: 5_000_000 })
 
   // Each change comes after the first part, and before the last.
   for (const [step, path, change, expected] of [
@@ -204,7 +204,7 @@ async function openBoth(config: object) {
   await ctl('put', 'a', 'x')
   const store = nodes.node(1).replica.part('store')
   for (const value of ['1', '2']) await putKey(store, 'a/own', value)
-  await store.submit.configure(config)
+  await store.submit.$settings(config)
   const args = [
     'kv',
     'import',

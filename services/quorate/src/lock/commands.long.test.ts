@@ -115,11 +115,11 @@ test('run keeps waiting while no node answers', async (context) => {
   match(problems()[0] ?? '', /^quorate: Lost the place in the queue for 'away'/)
   const { state, submit } = context.nodes.node(1).replica.part('locks')
   // With this limit, no new session can open until the old ones have expired. `run` must try until then.
-  await submit.configure({ ...state.config, sessionsPerClientMax: 2 })
+  await submit.$settings({ ...state.settings, sessionsPerClientMax: 2 })
   relay.goOn()
   await taken.release()
   await running.code
-  await submit.configure(state.config)
+  await submit.$settings(state.settings)
   await relay.close()
   match(problems()[1] ?? '', /^quorate: Still waiting: .* 2 sessions/)
   equal([await running.code, problems().length], [7, 2])
@@ -130,7 +130,7 @@ test('run keeps waiting if too many others wait', async ({ nodes, urls, client, 
   const taken = await session.acquire('full')
   const first = session.acquire('full')
   await waitUntil(async () => (await client.get('full')).waiting === 1)
-  await submit.configure({ ...state.config, waitersPerLockMax: 1 })
+  await submit.$settings({ ...state.settings, waitersPerLockMax: 1 })
   const running = start([
     'lock',
     'run',
@@ -146,7 +146,7 @@ test('run keeps waiting if too many others wait', async ({ nodes, urls, client, 
   await waitUntil(() => running.problems.length === 1)
   await taken.release()
   await (await first).release()
-  await submit.configure(state.config)
+  await submit.$settings(state.settings)
   equal([await running.code, running.problems.length], [7, 1])
 })
 

@@ -158,7 +158,7 @@ test('a session is opened once, even if the limits change before the request is 
   const parts = { body: { ttlMs: 60_000 }, headers: { 'idempotency-key': stage.newName() } }
   const first = await send(stage.nodes.url(1), route, parts)
   const locks = stage.nodes.node(2).replica.part('locks')
-  await locks.submit.configure({ ...locks.state.config, ttlMsMax: 50_000 })
+  await locks.submit.$settings({ ...locks.state.settings, ttlMsMax: 50_000 })
   equal(await send(stage.nodes.url(2), route, parts), first)
   is((await send(stage.nodes.url(2), route, { body: parts.body })).status, 400)
 })

@@ -161,7 +161,7 @@ unlessSample(test)('the cases fill each table that a client can fill', () => {
 
 test('a share that an operator has set applies', () => {
   const stage = openStage()
-  stage.submit['store/configure']({ bytesPerClientMax: stateBytesMax / 2 })
+  stage.submit['store/$settings']({ bytesPerClientMax: stateBytesMax / 2 })
   is(fill(stage, steps.store['long leased keys'] as Step), 'full')
   ok(Math.abs(stage.memory.bytes / stateBytesMax - 1 / 2) < 0.02, `${stage.memory.bytes}`)
 })

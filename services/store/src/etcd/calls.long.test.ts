@@ -7,7 +7,6 @@ import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
 import { collectGarbage } from '../../../../test/support/collect-garbage.ts'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
-import { defaultConfig } from '../machine/config.ts'
 import { oneKey, withPrefix } from '../machine/state.ts'
 import { KeyValueStore } from '../server/key-value-store.ts'
 import { type Context, openNodes } from '../server/three-nodes.test-support.ts'
@@ -68,7 +67,7 @@ async function startFragments({ group, client }: Context & { client: GrpcClient 
   const success = keys.map((key) => ({ type: 'put', key, value: Buffer.alloc(1_000), lease: null }) as const)
   const caller = { name: 'root', hasShare: false }
   const { submit } = group.node(1).replica
-  await submit.configure({ requestBytesMax: 100_000 })
+  await submit.$settings({ requestBytesMax: 100_000 })
   await submit.transact({ comparisons: [], success, failure: [], caller })
   const watch = fragmented.open('Watch/Watch')
   for (const watch_id of [1, 2])
@@ -168,7 +167,7 @@ test('an observer sees each leader, and each value that it proclaims', async ({ 
 })
 
 test('a large page ends early, and a large range without a limit is refused', async ({ group, client }) => {
-  await group.node(1).replica.submit.configure({ ...defaultConfig, responseBytesMax: 25_000 })
+  await group.node(1).replica.submit.$settings({ responseBytesMax: 25_000 })
   for (const name of 'abc') await client.ask('KV/Put', { key: bytes(name), value: Buffer.alloc(10_000) })
   const { kvs, more, count } = await client.ask('KV/Range', { ...all, limit: 100 })
   equal([kvs.length, more, count], [2, true, 3])
@@ -268,7 +267,7 @@ for (const [path, request] of [
 ] as const)
   test(`a client that reads gets all its long responses from ${path}`, async ({ group, client }) => {
     // The kernel would buffer a shorter response.
-    await group.node(1).replica.submit.configure({ requestBytesMax: 8 * 2 ** 20 })
+    await group.node(1).replica.submit.$settings({ requestBytesMax: 8 * 2 ** 20 })
     await client.ask('KV/Put', { key, value: Buffer.alloc(6_000_000, 'x') })
     const options = { method: 'POST', headers: { 'content-type': 'application/json' } }
     const read = async (): Promise<number> => {

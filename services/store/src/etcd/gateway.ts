@@ -6,7 +6,7 @@ import { allow, type Routes } from '@quorate/server/http'
 import { allowRpc, beginHttpCall, measureJson, RpcError } from '@quorate/server/internal'
 import type { FastifyError, FastifyReply, FastifyRequest } from 'fastify'
 import { z } from 'zod'
-import { requestBytesLimit } from '../machine/config.ts'
+import { requestBytesLimit } from '../machine/settings.ts'
 import type { StoreHost } from '../server/key-value-store.ts'
 import { checkLeader, etcdError, explain } from './errors.ts'
 import { fromJson, parseObjects, toJson } from './json.ts'
@@ -79,10 +79,10 @@ async function respond(
 ) {
   checkLeader(node.replica, request.headers)
   const body = `${request.body ?? ''}`
-  const { config } = node.state
-  if (body.length > 1.5 * config.requestBytesMax) throw etcdError('requestTooLarge')
+  const { settings } = node.state
+  if (body.length > 1.5 * settings.requestBytesMax) throw etcdError('requestTooLarge')
   // Each operation of a transaction is two objects.
-  const objectsMax = 'stream' in method ? streamObjectsMax : 1 + 2 * countOperationsMax(config)
+  const objectsMax = 'stream' in method ? streamObjectsMax : 1 + 2 * countOperationsMax(settings)
   const requests = parseObjects(body, objectsMax).map((json) => fromJson(method.input, json) as never)
   const size = measureJson(body)
   const call = beginHttpCall(rpc, method, reply)

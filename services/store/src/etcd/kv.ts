@@ -2,8 +2,8 @@
 
 import type { Role } from '@quorate/server'
 import { RpcError } from '@quorate/server/internal'
-import type { Config } from '../machine/config.ts'
 import type { RangeQuery } from '../machine/reads.ts'
+import type { Settings } from '../machine/settings.ts'
 import { contains, type Key, type KeyRange } from '../machine/state.ts'
 import type {
   Comparison,
@@ -78,7 +78,7 @@ const readCompaction = ({ revision }: CompactionRequest) => ({ revision: toNumbe
 export function kvMethods(etcd: Etcd): Methods {
   const { store, responseBytesMax } = etcd
   const transact = (request: TxnRequest, call: EtcdCall, show: (result: TransactionResult) => object) => {
-    const transaction = readRequest(request, store.node.state.config)
+    const transaction = readRequest(request, store.node.state.settings)
     const operations = [...request.success, ...request.failure]
     const stale =
       operations.length > 0 && operations.every(({ request_range }) => request_range?.serializable)
@@ -126,16 +126,16 @@ const isReadOnly = ({ success, failure }: TxnRequest): boolean =>
   )
 
 /** Returns how many comparisons and operations a transaction may have, with those of its nested ones. */
-export const countOperationsMax = ({ operationsMax, keysPerRequestMax }: Config): number =>
+export const countOperationsMax = ({ operationsMax, keysPerRequestMax }: Settings): number =>
   Math.max(keysPerRequestMax, 3 * operationsMax)
 
 /** @throws {RpcError} the request is not valid, in the order in which etcd checks it */
-function readRequest(request: TxnRequest, config: Config): Transaction {
+function readRequest(request: TxnRequest, settings: Settings): Transaction {
   let total = 0
   const readTransaction = ({ compare, success, failure }: TxnRequest, most: number): Transaction => {
     const count = Math.max(compare.length, success.length, failure.length)
     total += compare.length + success.length + failure.length
-    if (count > most || total > countOperationsMax(config)) throw etcdError('tooManyOperations')
+    if (count > most || total > countOperationsMax(settings)) throw etcdError('tooManyOperations')
     const readOperation = (each: RequestOp): Operation =>
       each.request_txn
         ? { type: 'transaction', ...readTransaction(each.request_txn, most - count) }
@@ -146,8 +146,8 @@ function readRequest(request: TxnRequest, config: Config): Transaction {
       failure: failure.map(readOperation),
     }
   }
-  const transaction = readTransaction(request, config.operationsMax)
-  const budget = { steps: 16 * config.operationsMax ** 2 }
+  const transaction = readTransaction(request, settings.operationsMax)
+  const budget = { steps: 16 * settings.operationsMax ** 2 }
   for (const branch of [request.success, request.failure]) if (total > 1) listWrites(branch, budget)
   return transaction
 }

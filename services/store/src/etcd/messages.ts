@@ -2,9 +2,9 @@
 
 import type { RpcCall, RpcRule, StreamItem } from '@quorate/server/internal'
 import protobuf, { type Field, type Type } from 'protobufjs'
-import { keyBytesMax } from '../machine/config.ts'
 import type { store } from '../machine/machine.ts'
 import type { Version } from '../machine/reads.ts'
+import { keyBytesMax } from '../machine/settings.ts'
 import { encodeKey, type KeyRange, keyBytes, oneKey } from '../machine/state.ts'
 import type { KeyValueStore } from '../server/key-value-store.ts'
 

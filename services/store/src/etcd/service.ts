@@ -43,7 +43,7 @@ const shortRequestBytesMax = 16 * 1024
 
 export async function serveEtcd(app: Routes, host: StoreHost): Promise<void> {
   const { node, context: store, rpc } = host
-  const requestBytesMax = (): number => node.state.config.requestBytesMax
+  const requestBytesMax = (): number => node.state.settings.requestBytesMax
   const etcd = { store, responseBytesMax: rpc.responseBytesMax, header: makeHeaders(store) }
   const methods = new Map<string, EtcdMethod>()
   for (const [fullName, define] of Object.entries(services)) {
@@ -61,7 +61,7 @@ export async function serveEtcd(app: Routes, host: StoreHost): Promise<void> {
           if (bytes.length > requestBytesMax()) throw etcdError('requestTooLarge')
           if (bytes.length <= shortRequestBytesMax) return input.decode(bytes) as never
           return input.decode(
-            readAtMost(bytes, stepsPerOperation * countOperationsMax(node.state.config)),
+            readAtMost(bytes, stepsPerOperation * countOperationsMax(node.state.settings)),
           ) as never
         },
         encode: (response) => output.encode(omitDefaults(output, response)).finish(),

@@ -201,9 +201,9 @@ class WatchStream {
   readonly #report = (): object | null => {
     const watcher = this.#due.values().next().value as Watcher
     const { id, watch, mayFragment } = watcher
-    const { config } = this.#etcd.store.watches.state
-    const responseBytesMax = Math.min(config.responseBytesMax, this.#etcd.responseBytesMax)
-    const news = watch.next(mayFragment ? config.requestBytesMax : responseBytesMax)
+    const { settings } = this.#etcd.store.watches.state
+    const responseBytesMax = Math.min(settings.responseBytesMax, this.#etcd.responseBytesMax)
+    const news = watch.next(mayFragment ? settings.requestBytesMax : responseBytesMax)
     this.#isFragmented = mayFragment && news?.type === 'events' && news.isFragment
     if (!this.#isFragmented) this.#due.delete(watcher)
     if (news === null) return null

@@ -1,8 +1,8 @@
 // The one door through which keys change. It keeps the tables, the revision and the quota in step.
 
 import { type Context, estimateRowBytes } from '@quorate/core'
-import { keyBytesMax } from './config.ts'
 import { charge, estimateLeaseBytes, estimatePointerBytes } from './quotas.ts'
+import { keyBytesMax } from './settings.ts'
 import {
   type Change,
   type Key,
@@ -128,7 +128,7 @@ export function insertKey(
 
 /** @throws {Rejection} `too-large`: a lease may not have this many keys */
 export function checkAttached(
-  { config: { keysPerRequestMax: most } }: StoreState,
+  { settings: { keysPerRequestMax: most } }: StoreState,
   id: bigint,
   keys: number,
 ): void {
@@ -153,5 +153,5 @@ function moveKey(state: State, ctx: Context, key: Key, from: bigint | null, to: 
 /** Schedules the next compaction by age. So a revision outlives `keepHistoryMs` by a tenth at most, or by an hour. */
 export function scheduleAging(state: State, ctx: Context): void {
   state.isAging = true
-  ctx.schedule('age', { afterMs: Math.min(state.config.keepHistoryMs / 10, 3_600_000) }, 'age')
+  ctx.schedule('age', { afterMs: Math.min(state.settings.keepHistoryMs / 10, 3_600_000) }, 'age')
 }

@@ -2,8 +2,8 @@
 
 import { type Context, estimateRowBytes } from '@quorate/core'
 import { scheduleAging } from './changes.ts'
-import { touchedBytesMax } from './config.ts'
 import { charge, estimatePointerBytes } from './quotas.ts'
+import { touchedBytesMax } from './settings.ts'
 import { type Position, positionAt, reject, revisionAt, type State, type StoreState } from './state.ts'
 
 /**
@@ -93,7 +93,7 @@ function drop(state: State, position: Position): void {
 
 /** Compacts up to the last revision that is older than `keepHistoryMs`. */
 export function age(state: State, _: unknown, ctx: Context): void {
-  const beforeMs = ctx.timeOfDay - state.config.keepHistoryMs
+  const beforeMs = ctx.timeOfDay - state.settings.keepHistoryMs
   let [old, young] = [state.compacted, state.revision + 1]
   while (young - old > 1) {
     const middle = old + Math.floor((young - old) / 2)

@@ -56,8 +56,8 @@ export function importKeys(state: State, input: ImportInput, ctx: Context): numb
 }
 
 /** Makes the checks of a part that do not depend on the store's keys. @throws {Rejection} `too-large`, `bad-request` */
-export function checkPart({ config }: StoreState, { revision, leases, keys }: ImportInput): void {
-  const most = config.keysPerRequestMax
+export function checkPart({ settings }: StoreState, { revision, leases, keys }: ImportInput): void {
+  const most = settings.keysPerRequestMax
   if (Math.max(keys.length, leases.length) > most)
     reject('too-large', `One request may import at most ${most} keys, and as many leases`)
   for (const { key, createRevision, modRevision } of keys)

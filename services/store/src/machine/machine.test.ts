@@ -5,9 +5,9 @@ import { MachineStage } from '@quorate/testkit'
 import { suite } from 'uvu'
 import { equal, is, ok, throws } from 'uvu/assert'
 import { noticeNewHistory } from './compaction.ts'
-import { type Config, defaultConfig } from './config.ts'
 import { store } from './machine.ts'
 import { readHistory } from './reads.ts'
+import { defaultSettings, type Settings } from './settings.ts'
 import type { PutInput } from './single-keys.ts'
 import { type Caller, initialState, oneKey, withPrefix } from './state.ts'
 import { type Comparison, type Operation, only } from './transactions.ts'
@@ -19,9 +19,9 @@ const bob: Caller = { name: 'bob', hasShare: true }
 const root: Caller = { name: 'root', hasShare: false }
 
 class Stage extends MachineStage<typeof store> {
-  constructor(config: Partial<Config> = {}) {
+  constructor(settings: Partial<Settings> = {}) {
     super(store)
-    this.submit.configure({ ...defaultConfig, ...config })
+    this.submit.$settings({ ...settings })
   }
 
   get keys(): string[] {
@@ -367,7 +367,12 @@ test('a sweep drops no imported key that has the revision of a dropped change', 
 
 /** Returns the revision of a store from 2026 after it was restored or forced at each of these times. */
 function revisionAfter(timesMs: readonly number[], revision = 1): number {
-  const state = { ...initialState(), revision, groupRevision: 1_000 * Date.UTC(2026, 0) }
+  const state = {
+    ...initialState(),
+    settings: defaultSettings,
+    revision,
+    groupRevision: 1_000 * Date.UTC(2026, 0),
+  }
   for (const timeMs of timesMs)
     noticeNewHistory(state, {
       revision: 1_000 * timeMs,

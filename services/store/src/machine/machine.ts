@@ -4,9 +4,9 @@
 import { type Context, defineMachine, type Replica } from '@quorate/core'
 import { scheduleAging } from './changes.ts'
 import { age, compact, noticeNewHistory, sweep } from './compaction.ts'
-import { type Config, config } from './config.ts'
 import { importKeys } from './import.ts'
 import { expire, grant, keepAlive, revoke } from './leases.ts'
+import { settings } from './settings.ts'
 import { put, remove, renew } from './single-keys.ts'
 import { initialState, rejections, type State } from './state.ts'
 import { deleteFirst, transact } from './transactions.ts'
@@ -22,12 +22,16 @@ const inHistory =
 export const store = defineMachine({
   name: 'config-store',
   version: 1,
+  settings,
   initial: initialState,
   rejections,
   // Each lease has a timer, and the default quota has room for about a million.
   limits: { timersMax: 10_000_000, timersPerEntryMax: 500 },
   timers: { expire: inHistory(expire), sweep, age },
   onMembership: (state, _, ctx) => noticeNewHistory(state, ctx),
+  onSettings(state, _, ctx) {
+    if (state.isAging) scheduleAging(state, ctx)
+  },
   reducers: {
     transact: inHistory(transact),
     deleteFirst: inHistory(deleteFirst),
@@ -42,10 +46,6 @@ export const store = defineMachine({
     /** Raises or ends the alarm of an operator. The alarm of the quota ends only when there is room again. */
     setAlarm(state, isRaised: boolean) {
       state.isAlarmRaised = isRaised === true
-    },
-    configure(state, changes: Partial<Config>, ctx) {
-      state.config = config.parse({ ...state.config, ...changes })
-      if (state.isAging) scheduleAging(state, ctx)
     },
   },
 })

@@ -24,7 +24,7 @@ test('while the memory is full, all renewals and deletions work, but no put does
   throws(() => submit.transact({ ...only(put), success: [deletion, put], caller }), isFull)
   submit.renew({ ...input, key: 'a', ttlMs: 1e10 })
   submit.keepAlive({ id, caller })
-  submit.configure({ keepHistoryMs: 1e10 })
+  submit.$settings({ keepHistoryMs: 1e10 })
   submit.delete({ ...input, key: 'a' })
   submit.transact({ ...only(deletion), caller })
   submit.revoke({ id, caller })

@@ -1,7 +1,7 @@
 // The quota of the store, and the shares of identities. They count memory as the group does (R10.11).
 
 import { estimateRowBytes, estimateTimerBytes, shareMemory } from '@quorate/core'
-import { type Config, defaultConfig } from './config.ts'
+import { defaultSettings, type Settings } from './settings.ts'
 import {
   type Caller,
   type Change,
@@ -41,7 +41,7 @@ export interface Quota {
 }
 
 /** Returns the quota of the whole store. It leaves room for tombstones, and for the group's other services. */
-export function findQuota({ bytesMax }: Config, stateBytesMax: number): Quota {
+export function findQuota({ bytesMax }: Settings, stateBytesMax: number): Quota {
   const most = shareMemory(stateBytesMax, fractions.store)
   return most < bytesMax
     ? { bytesMax: most, setting: 'limits.stateBytesMax' }
@@ -49,15 +49,15 @@ export function findQuota({ bytesMax }: Config, stateBytesMax: number): Quota {
 }
 
 /** Returns the share of each identity. An operator can set a higher one than the default's cap. */
-export function findShare({ bytesPerClientMax: given }: Config, stateBytesMax: number): Quota {
+export function findShare({ bytesPerClientMax: given }: Settings, stateBytesMax: number): Quota {
   const most =
-    given === defaultConfig.bytesPerClientMax ? shareMemory(stateBytesMax, fractions.client) : given
+    given === defaultSettings.bytesPerClientMax ? shareMemory(stateBytesMax, fractions.client) : given
   return { bytesMax: Math.min(given, most), setting: 'store.bytesPerClientMax' }
 }
 
 /** Returns whether the store rejects all that adds to its size. etcd calls this the alarm `NOSPACE`. */
-export const isFull = ({ bytes, config, isAlarmRaised }: StoreState, stateBytesMax: number): boolean =>
-  isAlarmRaised || bytes >= findQuota(config, stateBytesMax).bytesMax
+export const isFull = ({ bytes, settings, isAlarmRaised }: StoreState, stateBytesMax: number): boolean =>
+  isAlarmRaised || bytes >= findQuota(settings, stateBytesMax).bytesMax
 
 export const roomAdvice =
   'Old values count, too. Delete keys, and then let an operator run "quorate kv compact"'
@@ -70,14 +70,14 @@ export function checkAlarm({ isAlarmRaised }: StoreState): void {
 /** The request that reaches a quota still succeeds. So the alarm follows from the state, and ends automatically. */
 export function checkRoom(state: StoreState, { name, hasShare }: Caller, stateBytesMax: number): void {
   checkAlarm(state)
-  const quota = findQuota(state.config, stateBytesMax)
+  const quota = findQuota(state.settings, stateBytesMax)
   if (state.bytes >= quota.bytesMax)
     reject(
       'full',
       `The store has reached its quota of ${quota.bytesMax} bytes (${quota.setting}). ${roomAdvice}`,
     )
   if (!hasShare) return
-  const share = findShare(state.config, stateBytesMax)
+  const share = findShare(state.settings, stateBytesMax)
   if ((state.accounts.get(name) ?? 0) >= share.bytesMax)
     reject(
       'full',

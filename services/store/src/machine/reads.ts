@@ -183,8 +183,8 @@ export class ReadBudget {
   #pauseAtRows = rowsPerPause
 
   /** @param bytesMax a limit of this node, which applies besides that of the store */
-  constructor({ config, changes }: StoreState, bytesMax = Number.POSITIVE_INFINITY) {
-    this.#bytesMax = Math.min(config.responseBytesMax, bytesMax)
+  constructor({ settings, changes }: StoreState, bytesMax = Number.POSITIVE_INFINITY) {
+    this.#bytesMax = Math.min(settings.responseBytesMax, bytesMax)
     this.#rowsMax = spareRows + passesMax * changes.size
   }
 

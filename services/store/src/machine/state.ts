@@ -3,8 +3,8 @@
 // Each change is stored once, in `changes`, at its position. Watches read this table in order. `keys` and `deleted`
 // point to the last change of each key, and each change points to the one before it. Reads of the past follow these.
 
-import { type ReadonlyState, Rejection, Table } from '@quorate/core'
-import { type Config, defaultConfig } from './config.ts'
+import { type ReadonlyState, Rejection, Table, type WithSettings } from '@quorate/core'
+import type { settings } from './settings.ts'
 
 /** The bytes of a key, with one character for each (Latin-1). Such strings have the same order as the bytes. */
 export type Key = string
@@ -126,7 +126,6 @@ export function initialState() {
     bytes: 0,
     /** True if an operator has raised the alarm, although the quota may not be reached. */
     isAlarmRaised: false,
-    config: { ...defaultConfig } as Config,
     changes: new Table<Change>(),
     /** The last change of each key that exists. */
     keys: new Table<Position>(),
@@ -140,7 +139,7 @@ export function initialState() {
   }
 }
 
-export type State = ReturnType<typeof initialState>
+export type State = WithSettings<ReturnType<typeof initialState>, typeof settings>
 export type StoreState = ReadonlyState<State>
 
 export const rejections = [

@@ -7,7 +7,6 @@
 import type { Context } from '@quorate/core'
 import { findKey, Revision } from './changes.ts'
 import { checkRevision } from './compaction.ts'
-import { touchedBytesMax } from './config.ts'
 import { getLease } from './leases.ts'
 import { checkRoom, roomAdvice } from './quotas.ts'
 import {
@@ -21,6 +20,7 @@ import {
   readVersion,
   type Version,
 } from './reads.ts'
+import { touchedBytesMax } from './settings.ts'
 import {
   type Caller,
   type Change,
@@ -108,7 +108,7 @@ function prepare(
   caller: Caller,
   stateBytesMax = Number.POSITIVE_INFINITY,
 ): Plan {
-  const most = state.config.keysPerRequestMax
+  const most = state.settings.keysPerRequestMax
   let touchedKeys = 0
   let touchedBytes = 0
   const touch = (range: KeyRange, bytesPerKey: number): void => {
@@ -211,7 +211,7 @@ export function deleteFirst(
   ctx: Context,
 ): { deleted: number; remaining: number } {
   const revision = new Revision(state, ctx, caller.name)
-  const keys = [...state.keys.range({ from, below, limit: state.config.keysPerRequestMax })]
+  const keys = [...state.keys.range({ from, below, limit: state.settings.keysPerRequestMax })]
   for (const [key] of keys) revision.delete(key)
   return { deleted: keys.length, remaining: state.keys.count({ from, below }) }
 }

@@ -56,8 +56,8 @@ export function* checkGrowth(
     const problem = `The ${what} need ${needed} bytes, but the setting ${setting} leaves room for ${Math.max(0, bytesMax - used)}`
     reject('full', `${problem}. Raise it, or make room${replaced === null ? `. ${roomAdvice}` : ''}`)
   }
-  check(findQuota(state.config, memory.bytesMax), kept)
-  if (hasShare) check(findShare(state.config, memory.bytesMax), state.accounts.get(name) ?? 0)
+  check(findQuota(state.settings, memory.bytesMax), kept)
+  if (hasShare) check(findShare(state.settings, memory.bytesMax), state.accounts.get(name) ?? 0)
   const keptMemory = Math.max(0, memory.bytes - (state.bytes - kept))
   check({ bytesMax: memory.bytesMax, setting: 'limits.stateBytesMax' }, keptMemory)
 }

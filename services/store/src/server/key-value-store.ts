@@ -5,10 +5,10 @@ import { type Commands, QuorateError } from '@quorate/core'
 import { type Identity, RequestError, type ServiceNode } from '@quorate/server'
 import type { RouteHost } from '@quorate/server/http'
 import { countAttached } from '../machine/changes.ts'
-import { keyBytesMax } from '../machine/config.ts'
 import { findLease, type GrantInput, type LeaseOutcome, listAttached } from '../machine/leases.ts'
 import type { store } from '../machine/machine.ts'
 import type { Pausable } from '../machine/reads.ts'
+import { keyBytesMax } from '../machine/settings.ts'
 import { isOneKey, type Key, type KeyRange, oneKey, reject, type StoreState } from '../machine/state.ts'
 import {
   countKeptBytes,
@@ -169,7 +169,7 @@ export class KeyValueStore {
 
 /** Checks the value of a single key. @throws {RequestError} `body-too-large` */
 export function checkValue({ state }: StoreNode, value: Uint8Array): void {
-  const { requestBytesMax } = state.config
+  const { requestBytesMax } = state.settings
   if (value.length > requestBytesMax)
     throw new RequestError(413, 'body-too-large', `The body must have at most ${requestBytesMax} bytes`)
 }

@@ -5,9 +5,9 @@ import { type Identity, operationsOf, pageFields, pageOf, RequestError } from '@
 import { checkRule, cliName, strict } from '@quorate/server/internal'
 import { z } from 'zod'
 import { checkCompaction, checkRevision } from '../machine/compaction.ts'
-import { requestBytesLimit } from '../machine/config.ts'
 import { checkPart, type ImportInput } from '../machine/import.ts'
 import type { store } from '../machine/machine.ts'
+import { requestBytesLimit } from '../machine/settings.ts'
 import { checkPresent } from '../machine/single-keys.ts'
 import { encodeKey, withPrefix } from '../machine/state.ts'
 import { openChanges } from './changes.ts'
@@ -61,7 +61,7 @@ const inputBytesMax = requestBytesLimit * 1.5
 
 /** @throws {RequestError} `too-large` */
 function checkSize({ state }: StoreNode, puts: readonly ReturnType<typeof readContent>[]): void {
-  const { requestBytesMax } = state.config
+  const { requestBytesMax } = state.settings
   // A single key counts as in `PUT /keys/KEY`, so that every exported key can be imported again.
   const bytes = puts.reduce(
     (sum, { key, value }) => sum + value.length + (puts.length > 1 ? key.length : 0),

@@ -12,7 +12,7 @@ export function hasNoSpace({ state, replica }: StoreNode): boolean {
 }
 
 export function monitorStore(node: StoreNode): void {
-  const find = (limit: typeof findQuota) => limit(node.state.config, node.replica.status.memory.bytesMax)
+  const find = (limit: typeof findQuota) => limit(node.state.settings, node.replica.status.memory.bytesMax)
   addGauges(node.metrics, 'quorate_store_', {
     keys: ['Keys', () => node.state.keys.size],
     leases: ['Leases', () => node.state.leases.size],

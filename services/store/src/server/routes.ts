@@ -5,7 +5,7 @@ import { allow, failures, idempotencyHeaders, type Routes } from '@quorate/serve
 import { conditionOf, stale, strict, tagOf } from '@quorate/server/internal'
 import type { FastifyRequest } from 'fastify'
 import { z } from 'zod'
-import { requestBytesLimit } from '../machine/config.ts'
+import { requestBytesLimit } from '../machine/settings.ts'
 import type { DeleteInput } from '../machine/single-keys.ts'
 import { encodeKey } from '../machine/state.ts'
 import { callerOf } from './key-scope.ts'

@@ -4,9 +4,9 @@
 import { pageOf } from '@quorate/server'
 import { condition, strict } from '@quorate/server/internal'
 import { z } from 'zod'
-import { keyBytesMax } from '../machine/config.ts'
 import { importedRevisionMax } from '../machine/import.ts'
 import { ttlMsMax as leaseTtlMsMax } from '../machine/leases.ts'
+import { keyBytesMax } from '../machine/settings.ts'
 
 const text = z
   .string()

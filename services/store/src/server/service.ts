@@ -3,7 +3,6 @@
 import { defineService } from '@quorate/server'
 import type { Routes } from '@quorate/server/http'
 import { serveEtcd } from '../etcd/service.ts'
-import { config } from '../machine/config.ts'
 import { store } from '../machine/machine.ts'
 import type { RejectionCode } from '../machine/state.ts'
 import { KeyValueStore } from './key-value-store.ts'
@@ -36,11 +35,6 @@ const service = defineService({
     const keyValueStore = new KeyValueStore(node)
     node.defer(() => keyValueStore.watches.close())
     monitorStore(node)
-    node.shareConfig({
-      schema: config,
-      select: (state) => state.config,
-      submit: (changes) => node.submit.configure(changes),
-    })
     return keyValueStore
   },
   async routes(app, host) {

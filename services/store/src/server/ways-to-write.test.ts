@@ -158,8 +158,7 @@ test('each call that writes checks the role, waits in the window, and is audited
       equal([way.name, role, audit], [way.name, role, isAudited ? [403] : []])
     }
   }
-  // Only the settings submit `configure`.
-  const { configure: _, ...reducers } = storeService.machine.definition.reducers
+  const { reducers } = storeService.machine.definition
   equal([...reached].sort(), Object.keys(reducers).sort())
 })
 

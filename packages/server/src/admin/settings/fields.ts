@@ -1,11 +1,8 @@
-// The settings that a schema describes, and how their values are read from a map or from the shell.
+// The settings of one node that a schema describes, and how their values are read from a map or from the shell.
 
-import { inspect } from 'node:util'
 import type { Setting, SettingValue } from '@quorate/client'
-import type { CmapValue } from '@quorate/cmap-config'
-import { otherReadings } from '@quorate/cmap-config/internal'
+import { otherReadings, parseUnit } from '@quorate/cmap-config/internal'
 import { z } from 'zod'
-import { parseUnit } from './units.ts'
 
 /** A value for each setting of a schema. */
 export type Values = Readonly<Record<string, SettingValue>>
@@ -26,7 +23,7 @@ const types: readonly unknown[] = ['integer', 'number', 'boolean', 'string'] sat
  * @param prefix starts the names in error messages
  * @throws {TypeError} a property cannot be a setting; the message says why
  */
-export function listFields(prefix: string, schema: z.ZodObject, scope: Setting['scope']): Map<string, Field> {
+export function listFields(prefix: string, schema: z.ZodObject): Map<string, Field> {
   const fields = Object.entries(schema.shape).map(([name, property]: [string, z.ZodType]) => {
     const fail = (problem: string): never => {
       throw new TypeError(`The setting '${prefix}${name}' ${problem}`)
@@ -35,11 +32,10 @@ export function listFields(prefix: string, schema: z.ZodObject, scope: Setting['
     const { data: initial } = property.safeParse(undefined)
     if (initial === undefined) fail('needs a default, as in z.int().default(5)')
     const inner = property instanceof z.ZodDefault ? property.unwrap() : property
-    const isRecord = inner instanceof z.ZodRecord && scope === 'node'
+    const isRecord = inner instanceof z.ZodRecord
     const single = isRecord ? inner.valueType : property
     const { type, description, advanced } = z.toJSONSchema(single, { unrepresentable: 'any' })
-    if (!types.includes(type))
-      fail('must be a number, a boolean or a string. Only a setting of one node can be a record of these')
+    if (!types.includes(type)) fail('must be a number, a boolean, a string, or a record of these')
     const field: Field = {
       description: property.description ?? description ?? '',
       isAdvanced: (property.meta()?.['advanced'] ?? advanced) === true,
@@ -80,12 +76,3 @@ export const readSetting = (name: string, field: Field, given: SettingValue): Re
 /** Returns the reason why a schema rejects values that are valid one by one; `null` if it accepts them. */
 export const findConflict = (schema: z.ZodObject, values: object): string | null =>
   schema.safeParse(values).error?.issues[0]?.message ?? null
-
-/** Returns a map's value without its type. Bytes count as text, and so do integers that a number cannot hold. */
-export function dropType({ value }: CmapValue): SettingValue {
-  if (value instanceof Uint8Array) return Buffer.from(value).toString()
-  return typeof value !== 'bigint' ? value : Number.isSafeInteger(Number(value)) ? Number(value) : `${value}`
-}
-
-/** Formats a value for a message. */
-export const formatValue = (value: unknown): string => inspect(value, { maxStringLength: 100 })

@@ -37,7 +37,7 @@ export class NodeSection implements Section {
   constructor(host: SettingsHost, prefix: string, schema: z.ZodObject, values: NodeValues) {
     this.#host = host
     this.#prefix = prefix
-    this.#fields = listFields(prefix, schema, 'node')
+    this.#fields = listFields(prefix, schema)
     this.#values = values
     this.#recorded = this.#listValues()
     this.close = values.subscribe(() => this.#recordChanges())

@@ -2,11 +2,10 @@
 
 import type { Setting, SettingValue } from '@quorate/client'
 import type { ConfigProblem } from '@quorate/cmap-config'
+import { describeRejection, formatValue, type LocalMap } from '@quorate/cmap-config/internal'
 import type { Replica } from '@quorate/core'
 import { RequestError } from '../../errors.ts'
 import type { Log } from '../../overload/log-limits.ts'
-import { formatValue } from './fields.ts'
-import type { LocalMap } from './local-map.ts'
 
 /** The node that has the settings. */
 export interface SettingsHost {
@@ -39,11 +38,7 @@ export interface Section {
 }
 
 export const rejectValue = (name: string, value: SettingValue | undefined, reason: string): RequestError =>
-  new RequestError(
-    400,
-    'bad-request',
-    `${name} cannot ${value === undefined ? 'return to its default' : `be ${formatValue(value)}`}: ${reason}`,
-  )
+  new RequestError(400, 'bad-request', describeRejection(name, value, reason))
 
 export function recordChange(
   host: SettingsHost,

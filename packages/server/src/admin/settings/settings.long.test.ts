@@ -23,24 +23,21 @@ const schema = z
 
 type Config = z.infer<typeof schema>
 
-function configure(state: { config: Config; changes: Partial<Config>[] }, changes: Partial<Config>): void {
-  state.config = schema.parse({ ...state.config, ...changes })
-  state.changes.push(changes)
-}
-
 const machine = defineMachine({
   name: 'sizes',
   version: 1,
-  initial: () => ({ config: schema.parse({}), changes: [] as Partial<Config>[] }),
-  reducers: { configure },
+  settings: schema,
+  initial: () => ({ changes: [] as Partial<Config>[] }),
+  reducers: {},
+  onSettings(state, before) {
+    const changed = Object.entries(state.settings).filter(
+      ([name, value]) => Reflect.get(before, name) !== value,
+    )
+    state.changes.push(Object.fromEntries(changed))
+  },
 })
 
 const setup = async (node: ServiceNode<typeof machine>) => {
-  node.shareConfig({
-    schema,
-    select: (state) => state.config,
-    submit: (changes) => node.submit.configure(changes),
-  })
   await node.trackConfig(z.object({ tags: z.record(z.string(), z.string().max(3)).default({}) }))
 }
 
@@ -107,7 +104,7 @@ class Group {
     }
     for (const nodeid of hosts)
       for (const [name, value] of Object.entries(values)) {
-        await waitUntil(() => this.node(nodeid).replica.state.config[name as keyof Config] === value)
+        await waitUntil(() => this.node(nodeid).replica.state.settings[name as keyof Config] === value)
         await waitUntil(() => isWritten(nodeid, name, value))
       }
   }
@@ -356,12 +353,10 @@ test('an upgraded node shows the values of the group, and writes them back after
   await using group = await Group.open()
   await group.ask(1, 'set', 'low', 6)
   const next = defineMachine({
-    name: 'sizes',
+    ...machine.definition,
     version: 2,
     previous: machine,
-    initial: () => ({ config: schema.parse({}), changes: [] as Partial<Config>[] }),
-    migrate: ({ config }) => ({ config, changes: [] }),
-    reducers: { configure },
+    migrate: () => ({ changes: [] }),
   }) as unknown as typeof machine
   for (const nodeid of nodeids) {
     await group.node(nodeid).close()

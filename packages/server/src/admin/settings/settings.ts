@@ -1,31 +1,28 @@
-// All settings that a node knows: those of the server, and those that its services declare.
+// All settings that a node knows: those of the machine and of the server, and those that its services declare.
 
 import { isDeepStrictEqual } from 'node:util'
 import type { Setting, SettingValue } from '@quorate/client'
 import { type ConfigProblem, type LiveConfig, liveConfig, tuneReplica } from '@quorate/cmap-config'
-import { describeProblems } from '@quorate/cmap-config/internal'
+import { describeProblems, formatValue, type GroupSection } from '@quorate/cmap-config/internal'
 import { QuorateError } from '@quorate/core'
 import leven from 'leven'
 import type { z } from 'zod'
 import { RequestError } from '../../errors.ts'
 import { cliName } from '../../service/cli-name.ts'
 import type { FoundProblem } from '../../service/reports.ts'
-import type { GroupValues, SettingsOwner } from '../../service/service-node.ts'
-import { findConflict, formatValue, isNumber, listFields, type Values } from './fields.ts'
-import { GroupSection } from './group-section.ts'
-import type { KeyFollower } from './local-map.ts'
+import type { SettingsOwner } from '../../service/service-node.ts'
+import { findConflict, isNumber, listFields } from './fields.ts'
 import { NodeSection } from './node-section.ts'
 import { boundKinds, describeBounds, onlySettings } from './replica.ts'
 import type { Section, SettingsHost } from './section.ts'
+import { keepInMetadata, SharedSection } from './shared-section.ts'
 import { withUnits } from './units.ts'
 
 /** Each `prefix` starts the names of the settings, as in `locks.`. It is empty, or ends with a dot. */
 export class Settings {
   readonly #host: SettingsHost
-  /** All sections, each with its owner unless the server has declared it. */
+  /** All sections, each with its owner if the `setup` of a service has declared it. */
   readonly #owners = new Map<Section, SettingsOwner | undefined>()
-  /** The sections of the group that have missed changes of the map, because their versions did not run yet. */
-  readonly #waiting = new Set<GroupSection>()
   /** The configurations behind the settings of this node. */
   readonly #configs: { close(): Promise<void> }[] = []
   #recorded: readonly ConfigProblem[] = []
@@ -33,6 +30,7 @@ export class Settings {
 
   constructor(host: SettingsHost) {
     this.#host = host
+    for (const section of host.replica.settingsSections) this.#add(new SharedSection(host, section))
   }
 
   /** The sections that are in force. */
@@ -73,7 +71,7 @@ export class Settings {
   ): Promise<LiveConfig<z.output<Schema>>> {
     const { map } = this.#host
     // This explains a faulty schema better than `liveConfig` would.
-    const fields = listFields(prefix, schema, 'node')
+    const fields = listFields(prefix, schema)
     const invalid = (): void => this.#recordRejections()
     const config = await liveConfig({
       map: withUnits(map.source, (key) => isNumber(fields.get(key.slice(map.prefix.length + prefix.length)))),
@@ -122,53 +120,22 @@ export class Settings {
     }
   }
 
-  /** Declares settings of the group. @throws {TypeError} the schema cannot describe settings, or the node has started */
-  addForGroup(prefix: string, schema: z.ZodObject, values: GroupValues, owner?: SettingsOwner): GroupSection {
-    if (this.#hasStarted) throw new TypeError('Declare settings of the group in setup, not later')
-    const section = new GroupSection(this.#host, prefix, schema, values)
-    this.#add(section, owner)
-    return section
-  }
-
   /**
    * Declares settings of the group that no reducer reads. The replica's metadata has their values. Returns a function
    * that returns the values as this replica knows them, or `null` while they may still come from corosync.conf.
    */
   addForServer<Schema extends z.ZodObject>(prefix: string, schema: Schema): () => z.output<Schema> | null {
-    const { replica, deadlineMs } = this.#host
-    const [key, defaults] = [`settings/${prefix}`, schema.parse({})]
-    const peek = (): Values => ({ ...defaults, ...(replica.metadata.records.get(key) as Values) })
-    const section = this.addForGroup(prefix, schema, {
-      peek,
-      read: (call) => replica.barrier(call).then(peek),
-      submit: (changes) =>
-        replica.metadata.update(key, (old) => ({ ...(old as Values), ...changes }), {
-          deadlineMs: deadlineMs(),
-        }),
-      subscribe: (listener) => replica.on('metadata', listener),
-    })
-    return () => (section.isStarting ? null : (peek() as z.output<Schema>))
+    const kept = keepInMetadata(this.#host.replica, prefix, schema)
+    const section = new SharedSection(this.#host, kept)
+    this.#add(section)
+    return () => (section.group.isStarting ? null : (kept.values as z.output<Schema>))
   }
 
   /** Starts to exchange the group's settings with the map. Call it after all of them have been declared. */
   start(): void {
     this.#hasStarted = true
     const check = (): void => this.#recordRejections()
-    const followers = [...this.#owners.keys()]
-      .filter((section) => section instanceof GroupSection)
-      .map(
-        (section): KeyFollower => ({
-          keys: section.keys,
-          started: () => (this.#sections.includes(section) ? section.started() : this.#waiting.add(section)),
-          changed: (keys, source) => this.#sections.includes(section) && section.changed(keys, source),
-        }),
-      )
-    this.#host.map.follow([...followers, { keys: [], started: check, changed: check }])
-  }
-
-  /** Starts the sections of the versions to which the group has switched. */
-  followSwitch(): void {
-    for (const section of this.#groupSections) if (this.#waiting.delete(section)) section.started()
+    this.#host.map.follow([...this.#groupSections, { keys: [], started: check, changed: check }])
   }
 
   /** Returns all settings as far as this node knows them, sorted by name. */
@@ -212,7 +179,10 @@ export class Settings {
   #add(section: Section, owner?: SettingsOwner): void {
     // Other parts have other prefixes, and other versions never run at the same time.
     const rivals = [...this.#owners].filter(([, other]) => other === undefined || other === owner)
-    const twice = section.list().find(({ name }) => rivals.some(([other]) => other.find(name)))
+    const groupKeys = this.#groupSections.flatMap(({ keys }) => keys)
+    const twice = section
+      .list()
+      .find(({ name, key }) => groupKeys.includes(key) || rivals.some(([other]) => other.find(name)))
     this.#owners.set(section, owner)
     owner?.defer(() => this.#owners.delete(section) && section.close())
     if (twice !== undefined)
@@ -250,7 +220,7 @@ export class Settings {
   }
 
   get #groupSections(): GroupSection[] {
-    return this.#sections.filter((section) => section instanceof GroupSection)
+    return this.#sections.filter((section) => section instanceof SharedSection).map(({ group }) => group)
   }
 }
 

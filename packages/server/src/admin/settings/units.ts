@@ -1,17 +1,7 @@
-// Durations and sizes as values of settings. The name of a setting says which of them it is.
+// Durations and sizes as values of this node's settings.
 
-import { durationForm, parseDuration, parseSize } from '@quorate/client/base'
 import type { CmapValue, ConfigMap } from '@quorate/cmap-config'
-
-/** Returns the number for a string with a unit, such as `5m` or `2GiB`; `undefined` if the setting has no such unit. */
-export function parseUnit(name: string, value: unknown): number | undefined {
-  // A bare number already has the unit of the name.
-  if (typeof value !== 'string' || !/[a-z]/i.test(value)) return undefined
-  const words = name.slice(name.lastIndexOf('.') + 1).split(/(?=[A-Z])/)
-  if (words.includes('Ms')) return durationForm.test(value) ? parseDuration(value) : undefined
-  const bytes = words.some((word) => /^(bytes|size)$/i.test(word)) ? parseSize(value) : Number.NaN
-  return Number.isNaN(bytes) ? undefined : bytes
-}
+import { parseUnit } from '@quorate/cmap-config/internal'
 
 type Source = Pick<ConfigMap, 'track'>
 

@@ -33,9 +33,16 @@ export function outlineVersions(machine: Machine | undefined): Record<number, Ou
 type Functions = Readonly<Record<string, unknown>>
 
 function* listFunctions(machine: Machine): Iterable<[label: string, run: unknown]> {
-  const { initial, onMembership, reducers, timers, effects } = Reflect.get(machine, 'definition')
-  for (const [label, run] of Object.entries({ initial, onMembership, migrate: machine.functions.migrate }))
+  const { initial, onMembership, onSettings, reducers, timers, effects } = Reflect.get(machine, 'definition')
+  for (const [label, run] of Object.entries({
+    initial,
+    onMembership,
+    onSettings,
+    migrate: machine.functions.migrate,
+  }))
     if (run !== undefined) yield [label, run]
+  for (const [name, value] of Object.entries(machine.settings?.defaults ?? {}))
+    yield [`setting '${name}'`, value]
   for (const [name, run] of Object.entries(reducers as Functions)) yield [`reducer '${name}'`, run]
   for (const [name, run] of Object.entries(timers as Functions)) yield [`timer '${name}'`, run]
   for (const [name, effect] of Object.entries(effects as Functions))

@@ -98,6 +98,7 @@ const ownCommands: Readonly<Record<string, string>> = {
   $report: 'a node reports its limits',
   $drain: 'a node drains or resumes',
   $metadata: 'a URL, token or setting is stored',
+  $settings: 'settings change',
   $cron: 'next times of a schedule',
 }
 

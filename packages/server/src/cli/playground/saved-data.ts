@@ -139,7 +139,9 @@ export class SavedData {
         .at(-1)
       if (newest === undefined || endOf(newest).index === 0) return
       if (misfit !== undefined) throw new QuorateError('MachineChanged', misfit)
-      const bytes = await carryOver(this.#machine, newest)
+      const bytes = await carryOver(this.#machine, newest, ({ name, reason }) =>
+        this.#log.warn(`The setting ${name} returns to its default: ${reason}`),
+      )
       const end = endOf(newest)
       const { group } = newGroup(newest).record
       // The source comes last. After an interrupted save, it still has the newest log.

@@ -1,6 +1,6 @@
-import { MemoryMap } from '@quorate/cmap-config'
 import { test } from 'uvu'
 import { is } from 'uvu/assert'
+import { MemoryMap } from '../memory-map.ts'
 import { LocalMap } from './local-map.ts'
 
 test("two programs with the same prefix do not answer each other's notes about the file", async () => {

@@ -1,4 +1,5 @@
 // The settings of the job service. They are part of the replicated state, so that all nodes apply the same limits.
+// A lower limit ends no run and deletes no job. Old runs and output go when new ones come.
 
 import { z } from 'zod'
 
@@ -15,7 +16,7 @@ const highest = { jobs: 100_000, openRuns: 250_000 }
 export const timersMax = 4 * highest.jobs + 2 * highest.openRuns
 
 /** Sizes are in UTF-16 code units. The limits for each client leave room for others, and their defaults are capped: see shares.ts. */
-export const config = z.object({
+export const settings = z.object({
   jobsMax: count(20_000, 'Number of jobs', highest.jobs),
   jobSizeMax: count(100_000, "Characters of one job's specification, as JSON", 1_000_000).meta(advanced),
   specBytesMax: count(64 * mebi, 'Estimated memory of the specifications of all jobs together').meta(
@@ -41,6 +42,6 @@ export const config = z.object({
   outputSizePerClientMax: count(16 * mebi, "Characters of the output of one client's runs").meta(advanced),
 })
 
-export type Config = Readonly<z.infer<typeof config>>
+export type Settings = Readonly<z.infer<typeof settings>>
 
-export const defaultConfig: Config = config.parse({})
+export const defaultSettings: Settings = settings.parse({})

@@ -1,4 +1,4 @@
-// The configuration of the service. It is part of the replicated state, so that all nodes apply the same limits.
+// The settings of the service. They are part of the replicated state, so that all nodes apply the same limits.
 
 import { z } from 'zod'
 
@@ -22,7 +22,7 @@ export const timersMax = timersOf.sessions + timersOf.waiters + timersOf.locks +
  */
 export const timersPerEntryMax = 1_000
 
-export const config = z
+export const settings = z
   .object({
     ttlMsMin: milliseconds(2_000, 'Shortest TTL of a session').meta(advanced),
     ttlMsMax: milliseconds(
@@ -52,6 +52,6 @@ export const config = z
     message: 'ttlMsMin must be at most ttlMsMax',
   })
 
-export type Config = Readonly<z.infer<typeof config>>
+export type Settings = Readonly<z.infer<typeof settings>>
 
-export const defaultConfig: Config = config.parse({})
+export const defaultSettings: Settings = settings.parse({})

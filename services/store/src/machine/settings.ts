@@ -23,7 +23,7 @@ const keysPerRequestLimit = 100_000
 /** Longest key, in bytes. With the id of a lease in front, it still fits into the key of a table. */
 export const keyBytesMax = 1_000
 
-export const config = z.object({
+export const settings = z.object({
   bytesMax: count(
     1_024 * mebibyte,
     'Quota for keys, values, their history and leases. A full store rejects writes. At most two thirds of limits.stateBytesMax apply',
@@ -56,6 +56,6 @@ export const config = z.object({
     .describe('Age after which a revision is compacted'),
 })
 
-export type Config = Readonly<z.infer<typeof config>>
+export type Settings = Readonly<z.infer<typeof settings>>
 
-export const defaultConfig: Config = config.parse({})
+export const defaultSettings: Settings = settings.parse({})

@@ -10,11 +10,10 @@
 
 import { createHash } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
-import type { SettingValue } from '@quorate/client'
-import { parseJson } from '@quorate/client/base'
-import type { CmapChanges, CmapValue, Tracking, WritableMap } from '@quorate/cmap-config'
-import { z } from 'zod'
-import { dropType } from './fields.ts'
+import type { SettingValue } from '@quorate/core'
+import type { CmapValue } from '../cmap/values.ts'
+import type { CmapChanges, Tracking, WritableMap } from '../config-map.ts'
+import { dropType } from './values.ts'
 
 /** Follows the keys of some settings of the group. */
 export interface KeyFollower {
@@ -30,7 +29,18 @@ export interface KeyFollower {
 }
 
 /** For each key, the hashes of the values that corosync.conf may have had at the last reload; `null` if unknown. */
-const fileValues = z.record(z.string(), z.array(z.string()).nullable())
+type FileValues = Record<string, readonly string[] | null>
+
+/** Returns `undefined` if the key is missing, or if somebody has overwritten it. */
+function parseFileValues(text: string): FileValues | undefined {
+  try {
+    const entries = Object.entries<FileValues[string]>(JSON.parse(text))
+    const isValid = entries.every(([, hashes]) => hashes === null || Array.isArray(hashes))
+    return isValid && text.startsWith('{') ? Object.fromEntries(entries) : undefined
+  } catch {
+    return undefined
+  }
+}
 
 /** Maximum number of possible values that are remembered for one key. */
 const fileValuesMax = 4
@@ -67,7 +77,7 @@ export class LocalMap {
   readonly #followers: KeyFollower[] = []
   /** Key under which `#inFile` is kept. It survives a restart of the service, and ends with the daemon. */
   readonly #inFileKey: string
-  #inFile: z.infer<typeof fileValues> = {}
+  #inFile: FileValues = {}
   #tracking: Tracking | undefined
   /** Settles when all writes so far have ended. */
   #lastWrite: Promise<unknown> = Promise.resolve()
@@ -109,7 +119,7 @@ export class LocalMap {
   }
 
   /**
-   * Sets a key of this node's own settings, or deletes it if `value` is `undefined`.
+   * Sets a key as a person would, or deletes it if `value` is `undefined`.
    *
    * @throws {CorosyncError} the daemon is not running
    */
@@ -200,7 +210,7 @@ export class LocalMap {
   }
 
   #start(): void {
-    const saved = fileValues.safeParse(parseJson(`${this.get(this.#inFileKey)}`)).data
+    const saved = parseFileValues(`${this.get(this.#inFileKey)}`)
     this.#inFile = saved ?? {}
     for (const key of this.#followers.flatMap(({ keys }) => keys)) {
       const [value, before = []] = [this.#entries.get(key), saved?.[key]]

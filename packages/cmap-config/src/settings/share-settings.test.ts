@@ -1,0 +1,220 @@
+// Bare replicas with maps in memory. The server's settings.long.test.ts plays reloads and outages on the same code.
+
+import {
+  combine,
+  defineMachine,
+  type Machine,
+  MemoryDisk,
+  MemoryNetwork,
+  openReplica,
+  type Replica,
+} from '@quorate/core'
+import { test } from 'uvu'
+import { equal, is, match } from 'uvu/assert'
+import { z } from 'zod'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
+import { MemoryMap } from '../memory-map.ts'
+import { shareSettings } from './share-settings.ts'
+
+const base = { name: 'sum', initial: () => ({}), reducers: {} }
+const v1 = defineMachine({
+  ...base,
+  version: 1,
+  settings: z.object({ step: z.int().min(1).default(1), pauseMs: z.int().default(0) }),
+})
+const v2 = defineMachine({
+  ...base,
+  version: 2,
+  previous: v1,
+  settings: z.object({ step: z.int().max(9).default(2), size: z.int().default(3) }),
+  migrate: () => ({}),
+})
+
+const nodeids = [1, 2, 3]
+const toKey = (name: string): string => `quorate.sum.${name}`
+
+class Group {
+  readonly warnings: string[] = []
+  readonly #network = new MemoryNetwork({ nodes: nodeids })
+  readonly #maps = nodeids.map(() => new MemoryMap())
+  readonly #disks = nodeids.map(() => new MemoryDisk())
+  readonly #stops = new Map<() => Promise<unknown>, number>()
+
+  async start<M extends Machine>(nodeid: number, machine: M, role: 'voter' | 'learner' = 'voter') {
+    const storage = role === 'voter' ? this.#disks[nodeid - 1]?.open() : undefined
+    const transport = this.#network.node(nodeid)
+    const replica = await openReplica({
+      machine,
+      group: 'sum',
+      voters: nodeids,
+      history: {},
+      role,
+      storage,
+      transport,
+    })
+    replica.on(
+      'warning',
+      (each) => each.notice === 'setting-reset' && this.warnings.push(`${nodeid}: reset ${each.name}`),
+    )
+    const shared = await shareSettings(replica, this.map(nodeid), {
+      warning: ({ kind, name }) => this.warnings.push(`${nodeid}: ${kind} ${name}`),
+    })
+    this.#stops.set(() => Promise.all([shared.close(), replica.close()]), nodeid)
+    return { replica, shared }
+  }
+
+  /** Returns node 1. */
+  async startAll<M extends Machine>(machine: M) {
+    const [first] = await Promise.all([
+      this.start(1, machine),
+      this.start(2, machine),
+      this.start(3, machine),
+    ])
+    return first
+  }
+
+  async stop(nodeid: number): Promise<void> {
+    for (const [stop, owner] of this.#stops) if (owner === nodeid) await stop()
+  }
+
+  async upgrade(nodeid: number, machine: Machine): Promise<void> {
+    await this.stop(nodeid)
+    await (await this.start(nodeid, machine)).replica.ready()
+  }
+
+  map(nodeid: number): MemoryMap {
+    return this.#maps[nodeid - 1] as MemoryMap
+  }
+
+  set(nodeid: number, name: string, value: number | string | undefined): void {
+    this.map(nodeid).change({ [toKey(name)]: value })
+  }
+
+  /** Waits until these nodes have written the values into their maps. `undefined` stands for a missing key. */
+  async holds(values: Record<string, number | undefined>, hosts = nodeids): Promise<void> {
+    for (const nodeid of hosts)
+      for (const [name, value] of Object.entries(values))
+        await waitUntil(async () => {
+          const [entry] = await this.map(nodeid).entries(toKey(name))
+          return entry?.value === (value === undefined ? value : BigInt(value))
+        }, `node ${nodeid} has ${name} = ${value}`)
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.all(nodeids.map((nodeid) => this.stop(nodeid)))
+  }
+}
+
+const listCommands = ({ history }: Replica): unknown[] =>
+  [...history.entries()]
+    .flatMap(({ records }) => records.filter(({ kind }) => kind === 'command'))
+    .map(({ input }) => input)
+
+test('a change on any node is one command, which subscriptions and all maps follow', async () => {
+  await using group = new Group()
+  const { replica } = await group.startAll(v1)
+  const seen: number[] = []
+  replica.subscribe(
+    ({ settings }) => settings.pauseMs,
+    (value) => seen.push(value),
+  )
+  group.set(2, 'pauseMs', '5m')
+  await group.holds({ pauseMs: 300_000 })
+  group.set(3, 'pauseMs', undefined)
+  await group.holds({ pauseMs: 0 })
+  equal([seen, listCommands(replica).length, group.warnings], [[300_000, 0], 2, []])
+})
+
+test('a bad value and a misspelt key are reported until they are corrected, and the good value beside them counts', async () => {
+  await using group = new Group()
+  const { replica, shared } = await group.startAll(v1)
+  group.map(1).change({ [toKey('step')]: '0', [toKey('pausMs')]: '1', [toKey('pauseMs')]: '7' }, 'reload')
+  await group.holds({ pauseMs: 7 })
+  equal(group.warnings.sort(), ['1: rejected pausMs', '1: rejected step'])
+  equal([replica.state.settings.step, shared.problems.length], [1, 2])
+  group.set(1, 'pausMs', undefined)
+  group.set(1, 'step', 4)
+  await group.holds({ step: 4 })
+  equal(shared.problems, [])
+})
+
+test('a node that has missed a return to the default does not undo it, even if the application has made it', async () => {
+  await using group = new Group()
+  const { replica } = await group.startAll(v1)
+  await replica.submit.$settings({ step: 5 })
+  await group.holds({ step: 5 })
+  await group.stop(3)
+  await replica.submit.$settings({ step: undefined })
+  await waitUntil(() => replica.metadata.records.has('setting/step'))
+  await group.start(3, v1)
+  await group.holds({ step: 1 })
+})
+
+test('a second replica on a node does not repeat changes or write-backs', async () => {
+  await using group = new Group()
+  await group.startAll(v1)
+  const { replica } = await group.start(1, v1, 'learner')
+  await replica.ready()
+  for (const nodeid of nodeids) {
+    group.set(nodeid, 'step', 10 + nodeid)
+    await group.holds({ step: 10 + nodeid })
+  }
+  equal(await replica.read(({ settings }) => settings.step), 13)
+  is(listCommands(replica).length, 3)
+})
+
+const pair = combine({ name: 'pair', version: 1, parts: { left: v1, right: v1 } })
+const triple = combine({
+  name: 'pair',
+  version: 2,
+  previous: pair,
+  parts: { left: v2, right: v1, added: v1 },
+})
+
+for (const [prefix, older, newer] of [
+  ['', v1, v2],
+  ['left.', pair, triple],
+] as const)
+  test(`${older.name}: an upgraded node shares the old settings until the switch, and the new ones after it`, async () => {
+    await using group = new Group()
+    await group.startAll<Machine>(older)
+    await group.holds({ [`${prefix}step`]: 1 })
+    await group.upgrade(1, newer)
+    group.set(1, `${prefix}size`, 8)
+    group.set(1, `${prefix}step`, 50)
+    await group.holds({ [`${prefix}step`]: 50 })
+    for (const nodeid of [2, 3]) await group.upgrade(nodeid, newer)
+    await group.holds({ [`${prefix}step`]: 2, [`${prefix}size`]: 8, [`${prefix}pauseMs`]: undefined })
+    if (prefix !== '') await group.holds({ 'right.step': 1, 'added.step': 1 })
+    equal(
+      group.warnings.sort(),
+      nodeids.map((nodeid) => `${nodeid}: reset ${prefix}step`),
+    )
+  })
+
+test('a build with another default, but the same version, refuses to start', async () => {
+  await using group = new Group()
+  await group.startAll(v1)
+  await group.holds({ step: 1 })
+  await group.stop(1)
+  const settings = v1.definition.settings.extend({ step: z.int().default(7) })
+  const error = await group.start(1, defineMachine({ ...base, version: 1, settings })).catch(String)
+  match(`${error}`, /adds setting 'step' with the default 7 and lacks setting 'step' with the default 1/)
+})
+
+test('the ordinary mistakes get advice', async () => {
+  const open = (machine: Machine, group: string) =>
+    openReplica({ machine, group, voters: [1], transport: new MemoryNetwork({ nodes: [1] }).node(1) })
+  await using plain = await open(defineMachine({ ...base, version: 1 }), 'sum')
+  await using spaced = await open(v1, 'my sum')
+  const map = new MemoryMap({ 'mine.step': '4' })
+  match(await shareSettings(plain, map).then(String, String), /has no settings/)
+  match(await shareSettings(spaced, Promise.resolve(map) as never).then(String, String), /forget to await/)
+  match(await shareSettings(spaced, map).then(String, String), /Choose another prefix/)
+  const shared = await shareSettings(spaced, map, { prefix: 'mine' })
+  await waitUntil(() => spaced.settingsSections[0]?.values['step'] === 4)
+  await shared.close()
+  is(map.trackings, 0)
+})
+
+test.run()

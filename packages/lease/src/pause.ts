@@ -1,0 +1,19 @@
+import { allowManyListeners } from './listeners.ts'
+import { checkSignalOption } from './signal-option.ts'
+
+/** Resolves after `ms`, or earlier when the signal fires. */
+export function pause(ms: number, options: { readonly signal?: AbortSignal | undefined } = {}): Promise<void> {
+  checkSignalOption(options)
+  const { signal } = options
+  if (signal?.aborted) return Promise.resolve()
+  return new Promise((resolve) => {
+    const end = (): void => {
+      clearTimeout(timer)
+      signal?.removeEventListener('abort', end)
+      resolve()
+    }
+    const timer = setTimeout(end, Math.max(0, ms))
+    if (signal !== undefined) allowManyListeners(signal)
+    signal?.addEventListener('abort', end)
+  })
+}
