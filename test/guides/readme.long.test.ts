@@ -52,7 +52,7 @@ test('machine, service and remote call have at most 35 lines, and print what the
 const probe = `
 replica.subscribe((state) => state, ({ settings }) =>
   console.log('state', replica.status.applied, replica.inspect(0).digest, settings.step))
-for (;;) await replica.submit.add().then(() => new Promise((resolve) => setTimeout(resolve, 10)))`
+setInterval(() => replica.submit.add(), 20)`
 
 /** Starts the README's replica in an empty folder. */
 function startReplica(node: ClusterNode) {

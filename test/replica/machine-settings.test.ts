@@ -235,4 +235,31 @@ test('a version that adds a setting reuses the reducers, and its readers see the
   is(stage.state.settings, settings, 'a subscription would report another object as a change')
 })
 
+test('before the switch, readers see the value in force, even if their version rejects it', () => {
+  const settings = z.object({ ...shape, high: z.int().max(9).default(2) })
+  const v2 = defineMachine({ ...v1.definition, version: 2, previous: v1, settings })
+  is(new MachineStage(v2, { version: 1 }).state.settings.high, 100)
+})
+
+test('changes that conflict are left out together, even if the schema blames one', () => {
+  const settings = z.object(shape).refine(isOrdered, { path: ['low'] })
+  const { settings: schema } = defineMachine({ ...v1.definition, version: 1, settings })
+  equal(schema?.merge(defaults, { low: 50, high: 6 }).values, defaults)
+})
+
+test("a version cannot overwrite the application's own field 'settings' without migrate", () => {
+  const previous = defineMachine({
+    name: 'sizes',
+    version: 1,
+    initial: () => ({ settings: {} }),
+    reducers: {},
+  })
+  throws(() => upgrade(z.object(shape), { previous }), failsWith('BadOption', /Add a migrate/))
+})
+
+test('migrate can rename a setting', () => {
+  const migrate = (old: { settings: typeof defaults }) => ({ ...old, settings: { least: old.settings.low } })
+  equal(upgrade(z.object({ least: shape.low }), { migrate }).settings, { least: 50 })
+})
+
 test.run()

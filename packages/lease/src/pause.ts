@@ -2,7 +2,10 @@ import { allowManyListeners } from './listeners.ts'
 import { checkSignalOption } from './signal-option.ts'
 
 /** Resolves after `ms`, or earlier when the signal fires. */
-export function pause(ms: number, options: { readonly signal?: AbortSignal | undefined } = {}): Promise<void> {
+export function pause(
+  ms: number,
+  options: { readonly signal?: AbortSignal | undefined } = {},
+): Promise<void> {
   checkSignalOption(options)
   const { signal } = options
   if (signal?.aborted) return Promise.resolve()

@@ -10,7 +10,7 @@ import { defineService, operationsOf } from './index.ts'
 import { DevGroup, type DevOptions } from './node/dev-group.ts'
 import { strict } from './service/schemas.ts'
 
-export const settings = z.object({ most: z.number().int().default(1_000) })
+const settings = z.object({ most: z.number().int().default(1_000) })
 
 export const counter = defineMachine({
   name: 'counter',

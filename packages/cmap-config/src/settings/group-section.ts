@@ -14,6 +14,7 @@ import {
   type SettingValue,
   type SettingValues,
 } from '@quorate/core'
+import { settingRecordKey } from '@quorate/core/internal'
 import { CorosyncError } from '@quorate/corosync-ffi'
 import { pause } from '@quorate/lease/internal'
 import { type ConfigProblem, spellChecker } from '../live-config/problems.ts'
@@ -50,8 +51,8 @@ export interface SectionHost {
   passedOn?(after: SettingValues, before: SettingValues): void
 }
 
-/** The last change of a setting, as a record in the replica's metadata. It also exists after a return to the default. */
-export interface Note {
+/** The last change of a setting that has come through a node's map, or from an operator. */
+interface Origin {
   readonly value: SettingValue
   readonly source: 'default' | 'command' | 'map' | 'file'
   /** Name of the identity; `null` unless `change` was called. */
@@ -61,6 +62,12 @@ export interface Note {
   /** The last value that the group has taken from a corosync.conf. */
   readonly fromFile?: SettingValue | undefined
 }
+
+/**
+ * A record in the replica's metadata, which exists once somebody has set the setting, even to its default. The command
+ * `$settings` creates an empty one, so that no change can lack it.
+ */
+export type Note = Origin | { readonly [Field in keyof Origin]?: undefined }
 
 /** New values by property, as the map or the operator gave them. `undefined` restores the default. */
 type Changes = ReadonlyMap<string, SettingValue | undefined>
@@ -194,6 +201,7 @@ export class GroupSection implements KeyFollower {
         // The map may have changed meanwhile, or Corosync may have restarted.
         found = this.#atStart
         await this.#offer(found, group)
+        await this.#forgetRemoved()
       } catch (error) {
         // The replica reports itself why it cannot commit.
         if (canPass(error)) {
@@ -210,14 +218,18 @@ export class GroupSection implements KeyFollower {
   /** The values of a start may be old. So the group takes only those for settings that nobody has ever changed. */
   async #offer(found: Changes, group: Group): Promise<void> {
     const fresh = new Map<string, SettingValue | undefined>()
-    for (const change of this.#selectDue(found, group)) {
+    const due = new Map(this.#selectDue(found, group))
+    const { rejected } = validate(due, group)
+    for (const change of due) {
       const [property, given] = change
       const value = convert(change, group)
       const current = group.values[property]
       if (value === current) continue
-      if (this.findNote(property) === undefined && current === group.schema?.defaults[property])
-        fresh.set(property, given)
-      else if (!this.#host.map.hasWritten(this.#toKey(property), value))
+      const isWriteBack = this.#host.map.hasWritten(this.#toKey(property), value)
+      // The default of an earlier version may no longer be valid, which is nobody's mistake.
+      if (isWriteBack && rejected.has(property)) continue
+      if (this.findNote(property) === undefined) fresh.set(property, given)
+      else if (!isWriteBack)
         this.#warn(
           'ignored',
           change,
@@ -279,34 +291,30 @@ export class GroupSection implements KeyFollower {
 
   async #commit(
     values: SettingValues,
-    findSource: (property: string) => Note['source'],
+    findSource: (property: string) => Origin['source'],
     by: string | null,
   ): Promise<void> {
     await this.#section.change(values, { deadlineMs: this.#host.deadlineMs() })
+    const origin = { by, node: this.#host.replica.status.self.nodeid, atMs: Date.now() }
     const noting = Object.entries(values).map(([property, value]) => {
-      const note = this.#createNote(value, findSource(property), by)
+      const source = findSource(property)
       return this.#updateNote(property, (old) => ({
-        ...note,
-        fromFile: note.source === 'file' ? value : old?.fromFile,
+        ...origin,
+        source,
+        value,
+        fromFile: source === 'file' ? value : old?.fromFile,
       }))
     })
-    await Promise.all(noting)
+    await Promise.all(noting).catch((cause) => {
+      const message = `The value has changed, but its origin could not be recorded: ${cause.message}`
+      throw new QuorateError('DeadlineExceeded', message, { outcome: 'unknown', cause })
+    })
   }
 
-  #createNote(value: SettingValue, source: Note['source'], by: string | null): Note {
-    return { by, node: this.#host.replica.status.self.nodeid, atMs: Date.now(), source, value }
-  }
-
-  async #updateNote(property: string, replace: (old: Note | undefined) => Note): Promise<void> {
+  #updateNote(property: string, replace: (old: Note | undefined) => Note | undefined): Promise<unknown> {
     const { replica, deadlineMs } = this.#host
-    await replica.metadata
-      .update(this.#toNoteKey(property), (old) => replace(old as Note | undefined), {
-        deadlineMs: deadlineMs(),
-      })
-      .catch((cause) => {
-        const message = `The value has changed, but its origin could not be recorded: ${cause.message}`
-        throw new QuorateError('DeadlineExceeded', message, { outcome: 'unknown', cause })
-      })
+    const call = { deadlineMs: deadlineMs() }
+    return replica.metadata.update(this.#toNoteKey(property), (old) => replace(old as Note | undefined), call)
   }
 
   #reject(change: Change, reason: string): void {
@@ -362,23 +370,19 @@ export class GroupSection implements KeyFollower {
     this.#known = { schema, values }
     for (const [property, value] of Object.entries(values)) {
       const old = before.values[property]
-      if (old === undefined || old === value) continue
-      this.#host.changed?.(this.#toName(property), value, old)
-      if (value === schema?.defaults[property]) this.#noteDefault(property, value)
+      if (old !== undefined && old !== value) this.#host.changed?.(this.#toName(property), value, old)
     }
     if (schema !== before.schema) this.#followSwitch(before.values, values)
     this.#writeBack()
   }
 
-  /**
-   * An application that submits `$settings` leaves no note, and neither does a new version that rejects a value. Without
-   * one, a node that has missed the return to the default would bring the old value back at its start.
-   */
-  #noteDefault(property: string, value: SettingValue): void {
-    if (this.findNote(property) !== undefined) return
-    this.#updateNote(property, (old) => old ?? this.#createNote(value, 'default', null)).catch((error) =>
-      this.#drop(new Map([[property, undefined]]), error),
-    )
+  /** Deletes the notes and write-backs of removed settings. Any other value may be meant for a new local setting. */
+  async #forgetRemoved(): Promise<void> {
+    for (const property of this.#section.removedNames) {
+      const key = this.#toKey(property)
+      if (this.#host.map.mayHaveWritten(key)) this.#write((map) => map.write(key, undefined))
+      if (this.findNote(property) !== undefined) await this.#updateNote(property, () => undefined)
+    }
   }
 
   /** For new settings, the switch counts as a start. */
@@ -399,8 +403,6 @@ export class GroupSection implements KeyFollower {
       return isOpen || this.#rejections.has(property) ? undefined : this.#known?.values[property]
     }
     this.#write((map) => map.writeBack(this.keys, find))
-    for (const property of this.#section.removedNames)
-      this.#write((map) => map.write(this.#toKey(property), undefined))
   }
 
   #write(write: (map: LocalMap) => Promise<void>): void {
@@ -415,11 +417,15 @@ export class GroupSection implements KeyFollower {
 
   /**
    * Only one replica may follow a node's map. Otherwise, each would take the other's write-back for a change, and could
-   * undo a later one. A node has at most one replica that is no learner, so learners give way.
+   * undo a later one. A node has at most one replica that is no learner, so learners give way. Among learners, the
+   * lowest pid wins.
    */
   get #isInCharge(): boolean {
-    const { role, self, members } = this.#host.replica.status
-    return role !== 'learner' || members.filter(({ nodeid }) => nodeid === self.nodeid).length === 1
+    const { role, self, members, voters, standbys } = this.#host.replica.status
+    if (role !== 'learner') return true
+    const neighbors = members.filter(({ nodeid, pid }) => nodeid === self.nodeid && pid !== self.pid)
+    const hasOnlyLearners = ![...voters.nodeids, ...standbys].includes(self.nodeid)
+    return neighbors.every(({ pid }) => hasOnlyLearners && pid > self.pid)
   }
 
   get #hasEnded(): boolean {
@@ -448,7 +454,7 @@ export class GroupSection implements KeyFollower {
   }
 
   #toNoteKey(property: string): string {
-    return `setting/${this.#toName(property)}`
+    return settingRecordKey(this.#toName(property))
   }
 }
 

@@ -112,6 +112,11 @@ export class LocalMap {
     return isSame(this.#entries.get(key), addType(value))
   }
 
+  /** Returns whether a key has one of the types that `writeBack` uses. */
+  mayHaveWritten(key: string): boolean {
+    return ['uint8', 'binary', 'int64', 'double'].includes(`${this.#entries.get(key)?.type}`)
+  }
+
   /** Starts all followers. Call it once. */
   follow(followers: readonly KeyFollower[]): void {
     this.#followers.push(...followers)

@@ -145,9 +145,24 @@ test('a node that has missed a return to the default does not undo it, even if t
   await group.holds({ step: 5 })
   await group.stop(3)
   await replica.submit.$settings({ step: undefined })
-  await waitUntil(() => replica.metadata.records.has('setting/step'))
   await group.start(3, v1)
   await group.holds({ step: 1 })
+})
+
+test("an old value in a map does not win because the group's value has become the default", async () => {
+  await using group = new Group()
+  await group.startAll(v1)
+  await group.holds({ step: 1 })
+  await group.upgrade(2, v2)
+  await group.stop(1)
+  const { replica } = await group.start(1, v2)
+  await replica.ready()
+  await group.stop(3)
+  await replica.previous.submit.$settings({ step: 2, pauseMs: 5 })
+  await group.start(3, v2)
+  await group.holds({ size: 3, pauseMs: undefined })
+  is(await replica.read(({ settings }) => settings.step), 2)
+  await waitUntil(() => !replica.metadata.records.has('setting/pauseMs'))
 })
 
 test('a second replica on a node does not repeat changes or write-backs', async () => {

@@ -13,7 +13,7 @@ import { frozenCopy } from './data/frozen-copy.ts'
 import type { MachineLimits } from './define-machine.ts'
 import { type Effects, isReserved } from './effects/effects.ts'
 import { type MachineFailure, type Phase, phases } from './machine-failure.ts'
-import type { MetadataRecords } from './metadata.ts'
+import { type MetadataRecords, settingRecordKey } from './metadata.ts'
 import { RandomStream } from './random-stream.ts'
 import type { Timer, Timers } from './timers.ts'
 
@@ -391,6 +391,12 @@ export class EntryContext implements Context {
 
   get metadata(): MetadataRecords {
     return this.#options.metadata
+  }
+
+  /** Records that somebody has set a setting of the running part. `shareSettings` later adds who, and how. */
+  markSetting(name: string): void {
+    const key = settingRecordKey(this.#part === null ? name : `${this.#part}.${name}`)
+    this.metadata.change({ key, before: null, after: '{}' })
   }
 
   get timeOfDay(): number {

@@ -20,6 +20,7 @@ import type { MembershipChange } from './sessions.ts'
 import { SettingsSchema } from './settings/schema.ts'
 import {
   addSettings,
+  findSettings,
   type SettingsOf,
   type WithSettings,
   type WithSettingsCommand,
@@ -585,10 +586,18 @@ function completeFunctions(
   { name, previous, onSettings }: UncheckedDefinition,
 ): MachineFunctions {
   if (onSettings !== undefined) checkReducer('hook onSettings', onSettings)
-  if (settings !== null) return addSettings(functions, settings, onSettings as ReducerFunction | undefined)
-  if (onSettings !== undefined)
-    badOption(`machine '${name}' has onSettings, but no settings. Declare them, or remove it`)
-  return withoutSettings(functions, Boolean((previous as Machine | undefined)?.settings))
+  const older = previous as Machine | undefined
+  if (settings === null) {
+    if (onSettings !== undefined)
+      badOption(`machine '${name}' has onSettings, but no settings. Declare them, or remove it`)
+    return withoutSettings(functions, Boolean(older?.settings))
+  }
+  const hasOwnField = older?.settings === null && findSettings(older.functions.initial()) !== undefined
+  if (hasOwnField && functions.migrate === undefined)
+    badOption(
+      `the settings of machine '${name}' would replace the field 'settings' of its previous state. Add a migrate that moves this data`,
+    )
+  return addSettings(functions, settings, onSettings as ReducerFunction | undefined)
 }
 
 const reducerMap = (

@@ -76,7 +76,7 @@ export class MachineView {
       return this.#combine(state as object, groupVersion)
     if (!this.#fits(running)) return this.initial
     const own = this.part === null ? state : (state as Record<string, unknown>)[this.part]
-    return running.version === this.machine.version ? own : this.#carrySettings(own as object)
+    return running.version === this.machine.version ? own : this.#fitSettings(own as object)
   }
 
   /** Returns the events that belong to this view, among those of one entry. */
@@ -168,12 +168,12 @@ export class MachineView {
     )
   }
 
-  /** A new setting needs no `migrate`. So before the switch, readers see the settings as they will be after it. */
-  #carrySettings(state: object): unknown {
+  /** A new setting needs no `migrate`. So before the switch, readers see its default beside the values in force. */
+  #fitSettings(state: object): unknown {
     const { settings: schema } = this.machine
     if (schema === null) return state
     const old = findSettings(state)
-    const settings = hasFields(old) ? this.#standIn(old, () => schema.carryOver(old).values) : schema.defaults
+    const settings = hasFields(old) ? this.#standIn(old, () => schema.fitShape(old)) : schema.defaults
     return this.#standIn(state, () => ({ ...state, settings }))
   }
 

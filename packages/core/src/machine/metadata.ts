@@ -9,6 +9,9 @@ export const metadataLengthMax: number = 4 * 1024 * 1024
 /** Key of the record that exists while the group's upgrades are held (R5.49). */
 export const upgradeHoldKey = '$upgrade-hold'
 
+/** Returns the key of the record that exists once somebody has set a setting, `NAME` or `PART.NAME`. */
+export const settingRecordKey = (name: string): string => `setting/${name}`
+
 /** The input of `$metadata`. The values are JSON, and `null` stands for a record that does not exist. */
 export interface MetadataChange {
   readonly key: string

@@ -2,9 +2,11 @@
 // clients, rely on what the old code has computed. `openReplica` rejects such a change instead (R5.42, R13.6).
 
 import { QuorateError } from '../errors.ts'
+import { partsOf } from '../machine/combine.ts'
 import { ChunkDecoder } from '../machine/data/chunk-decoder.ts'
 import type { Machine } from '../machine/define-machine.ts'
 import { restoreGroupState, snapshotEncoder } from '../machine/group-state.ts'
+import { settingRecordKey } from '../machine/metadata.ts'
 import { checkPendingWork } from '../machine/migration.ts'
 import { hasFields } from '../machine/reads/read-set.ts'
 import type { ResetSetting } from '../machine/settings/settings.ts'
@@ -14,8 +16,8 @@ import { replayAll } from './offline-tools.ts'
 
 /**
  * Returns a snapshot of the state at the end of the stored log, which this machine accepts as its own. It keeps the timers,
- * the effects, the version, and fields that the machine lacks. New top-level fields come from `initial`. Settings are
- * treated as at a switch of versions, and `report` gets those that return to their defaults.
+ * the effects, the version, and fields that the machine lacks. New top-level fields come from `initial`. A setting that
+ * somebody has set keeps its value, or else goes to `report`.
  *
  * Call it also before the edit. Otherwise the edited machine has to apply the log.
  *
@@ -43,15 +45,26 @@ export async function carryOver(
   group.limits = running.limits
   const initial = running.open()
   initial.begin(running)
-  const { hasParts, carrySettings } = running.functions
-  const state = carrySettings(application, addFields(application, initial.save(), hasParts), report)
+  const isSet = (name: string): boolean => group.metadata.encoded.has(settingRecordKey(name))
+  const completed = addFields(application, initial.save(), running, isSet)
+  const state = running.functions.carrySettings(completed, completed, report)
   return snapshotEncoder(machine, group, { save: () => state }).next(Number.MAX_SAFE_INTEGER).bytes
 }
 
-function addFields(saved: unknown, initial: unknown, hasParts: boolean): unknown {
+/** Also removes the settings that nobody has set, so that they take the edited defaults. */
+function addFields(
+  saved: unknown,
+  initial: unknown,
+  machine: Machine,
+  isSet: (name: string) => boolean,
+): unknown {
   if (!hasFields(saved) || !hasFields(initial)) return saved
   const state = { ...initial, ...saved }
-  if (hasParts)
-    for (const [name, part] of Object.entries(initial)) state[name] = addFields(state[name], part, false)
+  if (machine.settings !== null)
+    state['settings'] = Object.fromEntries(
+      Object.entries(state['settings'] ?? {}).filter(([name]) => isSet(name)),
+    )
+  for (const [name, part] of Object.entries(partsOf(machine)))
+    state[name] = addFields(state[name], initial[name], part, (setting) => isSet(`${name}.${setting}`))
   return state
 }

@@ -83,7 +83,7 @@ export class ServiceNode<M extends Machine = Machine> {
   readonly #host: NodeHost
   /** Starts the names of the service's settings. It is empty, or the name of a part with a dot. */
   readonly #prefix: string
-  readonly #version: number
+  readonly #machine: Machine | undefined
   readonly #isRunning: () => boolean
   readonly #deferred = new Set<() => unknown>()
 
@@ -99,7 +99,7 @@ export class ServiceNode<M extends Machine = Machine> {
     this.waits = new Waits(replica)
     this.#host = host
     this.#prefix = part ? `${part}.` : ''
-    this.#version = machine?.version ?? Number.POSITIVE_INFINITY
+    this.#machine = machine
     this.#isRunning = isRunning
   }
 
@@ -110,7 +110,7 @@ export class ServiceNode<M extends Machine = Machine> {
 
   /** True once the group has switched to a later version. */
   get isOutdated(): boolean {
-    return this.replica.version > this.#version
+    return this.#machine !== undefined && this.replica.version > this.#machine.version
   }
 
   /** State of this replica, which may be out of date. */
@@ -298,7 +298,10 @@ export class ServiceNode<M extends Machine = Machine> {
    * @param schema each setting is a number, a boolean, a string, or a record of these, and has a default
    * @throws {TypeError} the schema cannot describe settings, or a name is in use
    */
-  trackConfig<Schema extends z.ZodObject>(schema: Schema): Promise<LiveConfig<z.output<Schema>>> {
+  async trackConfig<Schema extends z.ZodObject>(schema: Schema): Promise<LiveConfig<z.output<Schema>>> {
+    const twice = Object.keys(schema.shape).find((name) => this.#machine?.settings?.fields.has(name))
+    if (twice !== undefined)
+      throw new TypeError(`The setting '${this.#prefix}${twice}' is declared twice. Rename one of them`)
     return this.#host.settings.addForNode(this.#prefix, schema, this)
   }
 }

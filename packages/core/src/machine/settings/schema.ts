@@ -72,13 +72,18 @@ export class SettingsSchema {
     const rejected = new Map<string, string>()
     for (const name of Object.keys(changes))
       if (!this.fields.has(name)) rejected.set(name, 'there is no such setting')
+    const validateWith = (names: readonly string[]): Validation =>
+      this.#validate(this.#collect((name) => (names.includes(name) ? changes : before)[name]))
     for (;;) {
       const names = Object.keys(changes).filter((name) => !rejected.has(name))
       if (names.length === 0) return { values: before, rejected }
-      const result = this.#validate(this.#collect((name) => (names.includes(name) ? changes : before)[name]))
+      const result = validateWith(names)
       if (result.issues === undefined) return { values: result.values, rejected }
       const { issues } = result
-      const blamed = names.filter((name) => issues.some((issue) => issue.name === name))
+      // A rule that spans several settings may name one of them, although its value is valid alone.
+      const blamed = names.filter(
+        (name) => issues.some((issue) => issue.name === name) && validateWith([name]).issues,
+      )
       for (const name of blamed.length > 0 ? blamed : names)
         rejected.set(name, issues.find((issue) => issue.name === name)?.message ?? describeIssues(issues))
     }
@@ -101,6 +106,11 @@ export class SettingsSchema {
       }
     }
     return { values, rejected }
+  }
+
+  /** Returns the values of another version in this one's shape, without validating them. */
+  fitShape(old: Fields): SettingValues {
+    return this.#collect((name) => (typeof old[name] === typeof this.defaults[name] ? old[name] : undefined))
   }
 
   /** Each later change validates the stored values again. So the schema must return these as they are. */

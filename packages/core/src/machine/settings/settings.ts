@@ -120,6 +120,7 @@ function createCommand(schema: SettingsSchema, onSettings: ReducerFunction): Red
     const before = unwrapIfUnchanged(findSettings(state) as SettingValues)
     const { values, rejected } = schema.merge(before, changes)
     for (const [name, reason] of rejected) throw new Rejection('invalid-settings', `${name}: ${reason}`)
+    for (const name of Object.keys(changes)) context.markSetting(name)
     if (isDeepStrictEqual(values, before)) return
     // An operator may have to change a setting to recover from a full memory.
     context.allowGrowth()

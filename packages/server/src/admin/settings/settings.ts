@@ -177,12 +177,12 @@ export class Settings {
   }
 
   #add(section: Section, owner?: SettingsOwner): void {
-    // Other parts have other prefixes, and other versions never run at the same time.
-    const rivals = [...this.#owners].filter(([, other]) => other === undefined || other === owner)
-    const groupKeys = this.#groupSections.flatMap(({ keys }) => keys)
-    const twice = section
-      .list()
-      .find(({ name, key }) => groupKeys.includes(key) || rivals.some(([other]) => other.find(name)))
+    // Other parts have other prefixes, and other versions never run at the same time. The group's sections span all
+    // versions, so `trackConfig` itself compares its names with those of its machine.
+    const rivals = [...this.#owners].filter(([other, itsOwner]) =>
+      other instanceof SharedSection ? owner === undefined : itsOwner === undefined || itsOwner === owner,
+    )
+    const twice = section.list().find(({ name }) => rivals.some(([other]) => other.find(name)))
     this.#owners.set(section, owner)
     owner?.defer(() => this.#owners.delete(section) && section.close())
     if (twice !== undefined)

@@ -52,7 +52,7 @@ export class SharedSection implements Section {
     const value = values[property] as SettingValue
     const last = this.group.findNote(property)
     // An application can also change the value by submitting `$settings` itself.
-    const note = last?.value === value ? last : undefined
+    const note = last?.source !== undefined && last.value === value ? last : undefined
     return {
       name,
       key: this.#host.map.prefix + name,
@@ -60,7 +60,7 @@ export class SharedSection implements Section {
       scope: 'group',
       node: null,
       value,
-      source: note?.source ?? (value === field.default ? 'default' : 'command'),
+      source: note?.source ?? (last === undefined || value === field.default ? 'default' : 'command'),
       change: note === undefined ? null : { by: note.by, node: note.node, atMs: note.atMs },
     }
   }
