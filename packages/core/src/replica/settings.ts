@@ -28,7 +28,7 @@ export interface SettingsSection {
    * @throws {Rejection} `invalid-settings`, or a rejection of `onSettings`
    * @throws {QuorateError} as `submit`; `VersionTooNew` if the group switches meanwhile
    */
-  change(changes: SettingValues, call: CallOptions): Promise<unknown>
+  change(changes: SettingValues, call: Pick<CallOptions, 'deadlineMs'>): Promise<unknown>
 }
 
 /** The group has switched to a version that does not accept the value of a setting. The setting now has its default. */
