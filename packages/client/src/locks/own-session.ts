@@ -1,11 +1,10 @@
 // The session with which a `LockClient` acquires locks itself. It is opened when it is first needed, and again after it
 // has ended. The locks of an ended session stay lost: only requests that were not granted move to the next one.
 
-import { allowManyListeners } from '@quorate/lease/internal'
+import { allowManyListeners, pause } from '@quorate/lease/internal'
 import { throwIfAborted } from '../base/abort.ts'
 import { checkDuration } from '../base/encode.ts'
 import { ServiceError } from '../base/errors.ts'
-import { pause } from '../base/nodes.ts'
 import type { AcquireOptions, Lock, Want } from './lock.ts'
 import type { Session } from './session.ts'
 
