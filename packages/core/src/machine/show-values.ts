@@ -9,7 +9,7 @@ interface TableLike extends Iterable<readonly [string, unknown]> {
 }
 
 /** Checks the name of the class, because the machine may have loaded another copy of `@quorate/core`. */
-function isTable(value: object): value is TableLike {
+export function isTable(value: object): value is TableLike {
   return value.constructor?.name === 'Table' && 'range' in value && Symbol.iterator in value
 }
 

@@ -9,6 +9,8 @@
 //
 // A machine can use the console, because console methods return nothing.
 
+import { toPrintable } from './printable.ts'
+
 const advice = {
   time: 'use ctx.now (for dates, ctx.timeOfDay), or pass the time to the command as input',
   randomness: 'use ctx.random() or ctx.id(), or pass the value to the command as input',
@@ -73,7 +75,22 @@ const forbiddenFunctions: readonly Forbidden<readonly string[] | RegExp>[] = [
   }),
 ]
 
-const consoleMethods = ['log', 'info', 'warn', 'error', 'debug', 'trace', 'dir', 'dirxml', 'table'] as const
+/** The methods that print values. */
+const consoleMethods = [
+  'log',
+  'info',
+  'warn',
+  'error',
+  'debug',
+  'trace',
+  'dir',
+  'dirxml',
+  'table',
+  'assert',
+  'group',
+  'groupCollapsed',
+  'timeLog',
+]
 
 export function makeTemporaryTraps(actions: TrapActions): Trap[] {
   return [
@@ -139,11 +156,11 @@ function lacksTimeZone(text: unknown): boolean {
   )
 }
 
-/** Lets a function run without traps. For example, the console uses process.nextTick to write into a pipe. */
+/** Lets a function print without traps. For example, the console uses process.nextTick to write into a pipe. */
 function harmlessTrap(object: object, property: string, { withoutTraps }: TrapActions): Trap {
   const holder = object as Holder
   const call: AnyFunction = (...given) =>
-    withoutTraps(() => Reflect.apply(holder[property] as AnyFunction, object, given))
+    withoutTraps(() => Reflect.apply(holder[property] as AnyFunction, object, toPrintable(property, given)))
   return replacement(holder, property, call)
 }
 

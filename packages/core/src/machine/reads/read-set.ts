@@ -4,6 +4,7 @@
 // The function gets stand-ins for the state and its tables, so other readers pay nothing. They are new objects each time.
 // Otherwise, a cache by state or by table would hide the reads.
 
+import { inspect } from 'node:util'
 import { localPrototype } from '../../realms.ts'
 import { internalsOf, type ReadLog, Table, tableFrom } from '../tables/table.ts'
 import type { IndexItem, ItemRange } from '../tables/table-indexes.ts'
@@ -67,7 +68,10 @@ function createStandIn(state: Readonly<Record<string, unknown>>, reads: ReadSet)
   }
   const has = (field: string | symbol): boolean => get(field) !== undefined || field in state
   // The target is empty, because a proxy must return the very properties of a frozen target.
-  return new Proxy(Object.create(Object.getPrototypeOf(state)), {
+  const target = Object.create(Object.getPrototypeOf(state))
+  // The console looks behind a proxy, and would print `{}`.
+  target[inspect.custom] = () => state
+  return new Proxy(target, {
     get: (_, field) => get(field),
     has: (_, field) => has(field),
     ownKeys() {
