@@ -4,9 +4,8 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
 import { createCli, main, UsageError } from '@quorate/server/command-line'
-import { packUnpublished } from './checks/packages/tarballs.ts'
+import { installUnpublished } from './checks/packages/tarballs.ts'
 import { root } from './root.ts'
-import { run } from './tools.ts'
 
 const template = join(root, 'scripts/create/template')
 const workspace = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
@@ -52,15 +51,7 @@ async function fill(folder: string, name: string): Promise<void> {
       write(path, readFileSync(join(template, path), 'utf8').replaceAll('my-service', name))
   write('package.json', `${JSON.stringify(createManifest(name), null, 2)}\n`)
   write('tsconfig.json', `${JSON.stringify(tsconfig, null, 2)}\n`)
-  console.error("Building Quorate's packages ...")
-  await packUnpublished(join(folder, 'vendor'))
-  console.error('Installing the dependencies of the project ...')
-  const tarballs = readdirSync(join(folder, 'vendor')).map((file) => `./vendor/${file}`)
-  await run(
-    'npm',
-    ['install', '--include=dev', '--prefer-offline', '--no-audit', '--no-fund', ...tarballs],
-    folder,
-  )
+  await installUnpublished(folder)
 }
 
 const cli = createCli(

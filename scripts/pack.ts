@@ -9,6 +9,8 @@ const cli = createCli(
   'Builds and packs all packages. They never fetch each other from a registry, so install them together: npm install FOLDER/*.tgz',
 )
   .argument('<folder>', 'where to write the tarballs')
-  .action((folder) => packUnpublished(resolve(folder)))
+  .action(async (folder) => {
+    await packUnpublished(resolve(folder))
+  })
 
 await main(cli)

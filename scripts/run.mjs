@@ -20,6 +20,7 @@ const programs = {
   nemesis: 'scripts/nemesis.ts',
   golden: 'services/quorate/golden/record.ts',
   docs: 'scripts/docs.ts',
+  embed: 'scripts/embed.ts',
   pack: 'scripts/pack.ts',
   release: 'scripts/release.ts',
   recording: 'scripts/recording.ts',

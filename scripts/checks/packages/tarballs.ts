@@ -7,26 +7,28 @@ import { temporaryFolder } from '../../temporary-folder.ts'
 import { run, tool } from '../../tools.ts'
 
 /**
- * Builds all packages of `workspace`, and writes their tarballs into `folder`. Uses pnpm, because `npm pack` would keep
+ * Builds packages of `workspace`, and writes their tarballs into `folder`. Uses pnpm, because `npm pack` would keep
  * `workspace:*` and ignore `publishConfig.exports`.
+ *
+ * @param only folders of the packages to pack, with those that they depend on. Default: all
  */
-async function packPackages(workspace: string, folder: string): Promise<void> {
-  await run(tool('tsc'), ['-b', 'tsconfig.build.json'], workspace)
-  await run(tool('vite'), ['build', 'packages/page'], workspace)
+async function packPackages(workspace: string, folder: string, only = packageFolders): Promise<void> {
+  await run(tool('tsc'), ['-b', ...only.map((each) => `${each}/tsconfig.build.json`)], workspace)
+  if (only.includes('packages/page')) await run(tool('vite'), ['build', 'packages/page'], workspace)
   mkdirSync(folder, { recursive: true })
   const { packageManager } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
   const pnpm = ['--yes', '--prefer-offline', packageManager]
-  const filters = ['--filter', './packages/*', '--filter', './services/*']
+  const filters = only.flatMap((each) => ['--filter-prod', `{./${each}}...`])
   await run('npx', [...pnpm, '-r', ...filters, 'pack', '--pack-destination', folder], workspace)
 }
 
 /**
  * Like `packPackages`, for installs without a registry. The packages name each other as optional peers, which no package
- * manager fetches. Otherwise, whoever registers the scope `@quorate` could supply the code.
+ * manager fetches. Otherwise, whoever registers the scope `@quorate` could supply the code. Returns the names of the tarballs.
  */
-export async function packUnpublished(folder: string): Promise<void> {
+export async function packUnpublished(folder: string, only?: readonly string[]): Promise<string[]> {
   const packed = temporaryFolder('packed')
-  await packPackages(root, packed)
+  await packPackages(root, packed, only)
   mkdirSync(folder, { recursive: true })
   for (const tarball of readdirSync(packed)) {
     const contents = temporaryFolder('contents')
@@ -42,6 +44,16 @@ export async function packUnpublished(folder: string): Promise<void> {
     writeFileSync(file, `${JSON.stringify(manifest, null, 2)}\n`)
     await run('tar', ['-czf', join(folder, tarball), 'package'], contents)
   }
+  return readdirSync(packed)
+}
+
+/** Writes the tarballs into the folder `vendor` of a project, and installs them there. */
+export async function installUnpublished(project: string, only?: readonly string[]): Promise<void> {
+  console.error("Building Quorate's packages ...")
+  const tarballs = await packUnpublished(join(project, 'vendor'), only)
+  console.error('Installing the dependencies of the project ...')
+  const options = ['--include=dev', '--prefer-offline', '--no-audit', '--no-fund']
+  await run('npm', ['install', ...options, ...tarballs.map((file) => `./vendor/${file}`)], project)
 }
 
 /**

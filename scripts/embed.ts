@@ -1,0 +1,30 @@
+// `npm run embed`: installs the packages of a bare replica into a user's project.
+
+import { existsSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+import { createCli, main, UsageError } from '@quorate/server/command-line'
+import { installUnpublished } from './checks/packages/tarballs.ts'
+
+const packages = ['core', 'cpg-transport', 'cmap-config', 'storage']
+
+const cli = createCli(
+  'npm run embed --',
+  `Installs ${packages.join(', ')} and their dependencies with npm, but no server. The project does not need this clone afterwards.`,
+)
+  .argument('<folder>', 'a project. Its folder vendor gets the tarballs')
+  .action(async (given) => {
+    // npm runs scripts at the root of the clone.
+    const folder = resolve(process.env['INIT_CWD'] ?? '', given)
+    // Otherwise, npm would install into a project further up.
+    if (!existsSync(join(folder, 'package.json')))
+      throw new UsageError(
+        `${folder} has no package.json. Run this there: npm init --yes && npm pkg set type=module`,
+      )
+    await installUnpublished(
+      folder,
+      packages.map((name) => `packages/${name}`),
+    )
+    console.log(`Installed ${packages.join(', ')} in ${folder}. Commit its folder vendor, too.`)
+  })
+
+await main(cli)
