@@ -1,8 +1,8 @@
 import { isKey, keyRule } from './cmap/values.ts'
 import type { ConfigMap } from './config-map.ts'
 import { liveConfig } from './live-config/live-config.ts'
+import { nest } from './live-config/nest.ts'
 import { type ConfigProblem, describeProblems, reportNew } from './live-config/problems.ts'
-import { nest } from './live-config/schema.ts'
 import { named, schemaOf, section, whole } from './schemas/sections.ts'
 
 /** The parts of a replica that `tuneReplica` needs. Replicas of @quorate/core have them. */
@@ -134,7 +134,7 @@ class Tuner {
   /** Returns the reason why the replica rejects the settings, or `null` if it has accepted them. */
   #tune(settings: readonly Setting[]): string | null {
     try {
-      this.#replica.tune(nest(new Map(settings)))
+      this.#replica.tune(nest(new Map(settings)).value as object)
     } catch (error) {
       return error instanceof Error ? error.message : `${error}`
     }

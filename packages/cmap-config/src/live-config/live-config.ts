@@ -21,10 +21,11 @@ export interface LiveConfigOptions<Schema extends StandardSchemaV1> {
 }
 
 /**
- * Opens a configuration that follows the map. The keys below the prefix become one object: dots separate its levels,
- * and a level with the names 0, 1, … is an array.
+ * Opens a configuration that follows the map. The keys below the prefix become one object: dots separate its levels.
+ * The schema's JSON Schema says which levels are arrays, and which are empty if they have no keys. Without it, a level
+ * with the names 0, 1, … is an array, and one without keys is missing.
  *
- * A value that the schema rejects is tried as other types, such as a number or a boolean. If the schema rejects all of
+ * A value that the schema rejects is tried as other types: a number, a boolean or JSON. If the schema rejects all of
  * them, `problems` lists the value. The last valid value stays in use, or the schema's default if there was none.
  * If the configuration is then still invalid, the whole change is ignored.
  *

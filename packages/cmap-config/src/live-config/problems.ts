@@ -1,7 +1,8 @@
 import { inspect, isDeepStrictEqual } from 'node:util'
-import type { StandardJSONSchemaV1, StandardSchemaV1 } from '@standard-schema/spec'
+import type { StandardSchemaV1 } from '@standard-schema/spec'
 import leven, { closestMatch } from 'leven'
 import type { Rejections } from './schema.ts'
+import { Shape } from './shape.ts'
 
 /** A key whose value is not used, or a section that the schema rejects as a whole. */
 export interface ConfigProblem {
@@ -44,16 +45,6 @@ export class ConfigError extends Error {
   }
 }
 
-/** The parts of a JSON Schema that name keys. */
-interface JsonSchema {
-  readonly properties?: Readonly<Record<string, JsonSchema>>
-  readonly items?: JsonSchema
-  readonly additionalProperties?: JsonSchema | boolean
-  readonly anyOf?: readonly JsonSchema[]
-  readonly oneOf?: readonly JsonSchema[]
-  readonly allOf?: readonly JsonSchema[]
-}
-
 /**
  * Returns a function that finds misspelt keys. Most schemas ignore such a key, so the default of the intended key would
  * apply silently. Unknown keys that resemble no known key are allowed, since they may belong to another application.
@@ -62,11 +53,11 @@ export function spellChecker(
   schema: StandardSchemaV1,
   separator = '.',
 ): (paths: Iterable<string>) => Rejections {
-  const known = jsonSchemaOf(schema)
+  const known = Shape.of(schema)
   return (paths) => {
     const rejections = new Map<string, string>()
     for (const path of paths) {
-      const meant = meantBy(path.split(separator), [known])
+      const meant = meantBy(path.split(separator), known)
       if (meant !== undefined)
         rejections.set(path, `there is no such key. Did you mean ${meant.join(separator)}?`)
     }
@@ -74,44 +65,14 @@ export function spellChecker(
   }
 }
 
-function jsonSchemaOf(schema: StandardSchemaV1): JsonSchema {
-  const standard: StandardSchemaV1.Props & Partial<StandardJSONSchemaV1.Props> = schema['~standard']
-  try {
-    // Without this option, zod cannot describe a schema that contains a bigint.
-    const libraryOptions = { unrepresentable: 'any' }
-    return standard.jsonSchema?.input({ target: 'draft-2020-12', libraryOptions }) ?? {}
-  } catch {
-    return {} // The schema cannot be described. No key counts as misspelt.
-  }
-}
-
 /** Returns the corrected path, or `undefined` if the key is known or resembles no known key. */
-function meantBy(
-  [name = '', ...deeper]: readonly string[],
-  level: readonly JsonSchema[],
-): string[] | undefined {
-  const schemas = level.flatMap(alternatives)
-  const below = schemas.flatMap((schema) => schemaAt(name, schema) ?? [])
-  if (below.length > 0) {
+function meantBy([name = '', ...deeper]: readonly string[], shape: Shape): string[] | undefined {
+  const below = shape.at(name)
+  if (below.isKnown) {
     const meant = deeper.length > 0 ? meantBy(deeper, below) : undefined
     return meant && [name, ...meant]
   }
-  const known = schemas.flatMap(({ properties = {} }) => Object.keys(properties))
-  const near = closestMatch(name, known)
+  const near = closestMatch(name, shape.names)
   // At most a third of the letters may differ.
   return near !== undefined && leven(name, near) * 3 <= near.length ? [near, ...deeper] : undefined
-}
-
-function alternatives(schema: JsonSchema): JsonSchema[] {
-  const { anyOf = [], oneOf = [], allOf = [] } = schema
-  return [schema, ...[...anyOf, ...oneOf, ...allOf].flatMap(alternatives)]
-}
-
-function schemaAt(
-  name: string,
-  { properties, items, additionalProperties }: JsonSchema,
-): JsonSchema | undefined {
-  if (properties !== undefined && Object.hasOwn(properties, name)) return properties[name]
-  if (items !== undefined && /^\d+$/.test(name)) return items
-  return typeof additionalProperties === 'object' ? additionalProperties : undefined
 }

@@ -4,8 +4,9 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { equal } from 'uvu/assert'
 import { z } from 'zod'
+import { nest } from './nest.ts'
 import { spellChecker } from './problems.ts'
-import { accept, firstReading, levelsOf, nest, otherReadings, type Readings } from './schema.ts'
+import { accept, firstReading, levelsOf, otherReadings, type Readings } from './schema.ts'
 
 const readings = (entries: Record<string, unknown>): Readings => new Map(Object.entries(entries))
 
@@ -180,13 +181,13 @@ test('a bigint becomes a number if it is a safe integer', () => {
 
 test('text stays text', () => assert.is(firstReading({ type: 'string', value: '5', length: 2 }), '5'))
 
-const nested = (entries: Record<string, unknown>) => nest(new Map(Object.entries(entries)))
+const nested = (entries: Record<string, unknown>) => nest(readings(entries)).value as object
 
 test('dots separate levels', () => {
   assert.equal(nested({ 'a.b.c': 1, 'a.d': 2, e: 3 }), { a: { b: { c: 1 }, d: 2 }, e: 3 })
 })
 
-test('a level with the names 0, 1, … becomes an array, even if they are not in order', () => {
+test('without a shape, a level with the names 0, 1, … becomes an array, even if they are not in order', () => {
   assert.equal(nested({ 'node.1.id': 2, 'node.0.id': 1 }), { node: [{ id: 1 }, { id: 2 }] })
   const eleven = Object.fromEntries(Array.from({ length: 11 }, (_, place) => [`a.${place}`, place]))
   assert.equal(nested(eleven), { a: Array.from({ length: 11 }, (_, place) => place) })

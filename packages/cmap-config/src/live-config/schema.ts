@@ -2,6 +2,8 @@
 
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import type { SourceValue } from '../config-map.ts'
+import { nest } from './nest.ts'
+import { Shape } from './shape.ts'
 
 /** Values by their path below the prefix, such as `limits.batchMax`. */
 export type Readings = ReadonlyMap<string, unknown>
@@ -40,8 +42,7 @@ export async function accept<T>(
   last: Readings | null,
   separator = '.',
 ): Promise<Evaluation<T>> {
-  const pathOf = ({ path = [] }: StandardSchemaV1.Issue): string =>
-    path.map((segment) => String(typeof segment === 'object' ? segment.key : segment)).join(separator)
+  const shape = Shape.of(schema)
   const rejections = new Map<string, string>()
   const readings = new Map(found)
   // `limits` cannot itself have a value if there is `limits.batchMax`.
@@ -50,7 +51,12 @@ export async function accept<T>(
       rejections.set(path, `it cannot have a value, because it is the section that contains ${below}`)
   const rejected = new Map<string, Rejected>()
   for (;;) {
-    const result = await validate(schema, nest(readings, separator))
+    // Only a default or an earlier value may replace an invalid one. An empty section is neither.
+    const missing = last === null ? [...rejections.keys()] : []
+    const { value, locate } = nest(readings, { shape, separator, missing })
+    const pathOf = ({ path = [] }: StandardSchemaV1.Issue): string =>
+      locate(path.map((segment) => String(typeof segment === 'object' ? segment.key : segment)))
+    const result = await validate(schema, value)
     if (result.issues === undefined) return { accepted: { value: result.value, readings }, rejections }
     // Keep only the first issue of each path. A second call of `convert` for the same value could replace a conversion
     // before the schema has seen it.
@@ -87,13 +93,29 @@ function convert(
   rejected: Map<string, Rejected>,
 ): boolean {
   const reading = readings.get(path)
-  const { untried, reasons } = rejected.get(path) ?? { untried: otherReadings(reading), reasons: [] }
+  const { untried, reasons } = rejected.get(path) ?? {
+    untried: [...otherReadings(reading), ...jsonReadings(reading)],
+    reasons: [],
+  }
   rejected.set(path, { untried, reasons })
   if (reasons.length === 0) reasons.push(issue.message)
-  else if (reasons[0] !== issue.message) reasons.push(`as ${typeof reading} ${reading}: ${issue.message}`)
+  else if (reasons[0] !== issue.message) reasons.push(`as ${describeReading(reading)}: ${issue.message}`)
   if (untried.length === 0) return false
   readings.set(path, untried.shift())
   return true
+}
+
+const describeReading = (reading: unknown): string =>
+  typeof reading === 'object' ? 'JSON' : `${typeof reading} ${reading}`
+
+/** Returns the array or object that a string holds as JSON, if any. */
+function jsonReadings(value: unknown): unknown[] {
+  if (typeof value !== 'string' || !/^\s*[[{]/.test(value)) return []
+  try {
+    return [JSON.parse(value)]
+  } catch {
+    return [] // The schema's rejection of the string is reported.
+  }
 }
 
 /** Replaces the values at and below `path` by those that were accepted last. */
@@ -141,40 +163,6 @@ function asBigint(text: string): bigint | undefined {
 
 function isSafe(whole: bigint): boolean {
   return whole >= Number.MIN_SAFE_INTEGER && whole <= Number.MAX_SAFE_INTEGER
-}
-
-type Level = Map<string, unknown>
-
-/**
- * Turns paths with dots into nested objects. A level whose names are 0, 1, … without a gap becomes an array, except for
- * the outermost level. No path may lie below another one: `a` and `a.b` cannot both be present.
- */
-export function nest(readings: Readings, separator = '.'): Record<string, unknown> {
-  const root: Level = new Map()
-  for (const [path, value] of readings) {
-    const segments = path.split(separator)
-    const name = segments.pop() as string
-    segments.reduce(levelBelow, root).set(name, value)
-  }
-  return toObject(root)
-}
-
-function levelBelow(level: Level, name: string): Level {
-  const below = level.get(name)
-  if (below instanceof Map) return below
-  const added: Level = new Map()
-  level.set(name, added)
-  return added
-}
-
-/** `fromEntries` defines properties, so a key named `__proto__` is an ordinary one. */
-const toObject = (level: Level): Record<string, unknown> =>
-  Object.fromEntries([...level].map(([name, value]) => [name, value instanceof Map ? toValue(value) : value]))
-
-function toValue(level: Level): unknown {
-  const object = toObject(level)
-  const places = Array.from({ length: level.size }, (_, place) => `${place}`)
-  return places.every((place) => level.has(place)) ? places.map((place) => object[place]) : object
 }
 
 /** Returns a map from each level to a path below it. The path `a.b.c` has the levels `a` and `a.b`. */
