@@ -129,6 +129,46 @@ test(
 )
 
 test(
+  'a failed attempt reports its causes, and what the handler has thrown',
+  onGroup(async (group) => {
+    const thrown = new TypeError('fetch failed', { cause: new AggregateError([new Error('refused')]) })
+    const failed = group.replica(2).once('effect-failed')
+    group.replica(2).perform({ run: () => Promise.reject(thrown) })
+    await group.submit('run', 'a')
+    const { error, cause } = await failed
+    is(error, 'fetch failed: refused')
+    is(cause, thrown)
+  }),
+)
+
+test(
+  'only a handler that ignores its signal causes a warning',
+  onGroup(async (group) => {
+    const ignored: unknown[] = []
+    group.replica(2).on('warning', (each) => ignored.push(each.notice === 'signal-ignored' && each.key))
+    const run = (job: string, { signal }: EffectAttempt) =>
+      once(signal, job === 'deaf' ? 'never' : 'abort').then(String)
+    group.replica(2).perform({ run }, { concurrency: 2 })
+    for (const job of ['deaf', 'obedient']) await group.submit('run', job)
+    await group.cluster.clock.advance(140_000)
+    equal(ignored, ['deaf', 'deaf'])
+  }),
+)
+
+test(
+  'a function of whileLeading that ignores its signal causes a warning',
+  onGroup(async (group) => {
+    const ignored: unknown[] = []
+    group.replica(2).on('warning', (each) => ignored.push(each.notice === 'signal-ignored' && each.key))
+    const stop = group.replica(2).whileLeading(() => new Promise(() => {}))
+    await group.cluster.clock.advance(1000)
+    void stop()
+    await group.cluster.clock.advance(10_000)
+    equal(ignored, [null])
+  }),
+)
+
+test(
   'an attempt that throws a Rejection is the last',
   onGroup(async (group) => {
     let attempts = 0

@@ -1,4 +1,5 @@
 import { inspect } from 'node:util'
+import { reasonOf } from '@quorate/lease/internal'
 import { isError } from './realms.ts'
 
 /**
@@ -152,7 +153,9 @@ export function isolated(act: () => void): void {
 /** Returns the message of a thrown value, which may be anything, to quote it in another message. */
 export function messageOf(thrown: unknown): string {
   if (isError(thrown))
-    return typeof thrown.message === 'string' ? thrown.message : 'an error whose message is not text'
+    return typeof thrown.message === 'string'
+      ? thrown.message || reasonOf(thrown)
+      : 'an error whose message is not text'
   return typeof thrown === 'object'
     ? inspect(thrown, { depth: 1, breakLength: Number.POSITIVE_INFINITY })
     : String(thrown)

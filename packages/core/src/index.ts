@@ -118,6 +118,7 @@ export type {
   MachineFailed,
   ReplicaEventMap,
   ReplicaEventName,
+  SignalIgnored,
   VoteHeld,
   Warning,
 } from './replica/events.ts'

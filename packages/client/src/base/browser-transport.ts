@@ -1,5 +1,6 @@
 // Sends requests in browsers. `fetch` does not tell why a request has failed, so every such request may have arrived.
 
+import { reasonOf } from '@quorate/lease/internal'
 import { webSocketPath } from './messages.ts'
 import {
   type Message,
@@ -81,7 +82,7 @@ function send(
       parts: readParts(body),
       readText: (onPart) => readText(readParts(body), onPart),
     }),
-    (error: Error) => new NoResponse(error.message, true),
+    (error) => new NoResponse(reasonOf(error), true),
   )
 }
 

@@ -96,13 +96,6 @@ export function hasResult({ status, body }: NodeResponse): boolean {
   return status === 204 || (hasBody && (status < 300 || (status === 409 && typeof body === 'object')))
 }
 
-/**
- * Returns the message of an error of a connection. If a host name has several addresses, and none can be reached, the
- * error has no message, but an error for each address.
- */
-export const reasonOf = ({ message, errors = [] }: Error & { readonly errors?: readonly Error[] }): string =>
-  message || errors.map((error) => error.message).join(', ')
-
 /** Describes a response in one line, for error messages. */
 export function describe(response: NodeResponse): string {
   const failure = failureOf(response)

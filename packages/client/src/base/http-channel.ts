@@ -1,5 +1,6 @@
 // Sends each request to a node as one HTTP request.
 
+import { reasonOf } from '@quorate/lease/internal'
 import type { Attempt, Channel } from './attempt.ts'
 import { encodeJson } from './encode.ts'
 import { isUnavailable } from './errors.ts'
@@ -86,7 +87,7 @@ export class HttpChannel implements Channel {
         body: type.startsWith('text/plain') ? text : parseJson(text),
         isOwn: nodeid !== undefined,
       }),
-      ({ message }: Error) => new NoResponse(message, true),
+      (error) => new NoResponse(reasonOf(error), true),
     )
   }
 }

@@ -12,12 +12,13 @@ export {
   parseDuration,
   parseSize,
   pause,
+  reasonOf,
   TransientMap,
 } from '@quorate/lease/internal'
 export { connectAdmin, connectThrough } from '../connect.ts'
 export { type InputOf, type ResultOf, ServiceCalls } from './calls.ts'
 export { encodeJson } from './encode.ts'
-export { errorOf, failureOf, reasonOf, resultOf } from './errors.ts'
+export { errorOf, failureOf, resultOf } from './errors.ts'
 export { backupType } from './http-channel.ts'
 export { parseJson } from './json.ts'
 export { askMajority } from './majority.ts'

@@ -4,7 +4,7 @@
 import { createHash, randomBytes } from 'node:crypto'
 import type { ClientRequest } from 'node:http'
 import type { Socket } from 'node:net'
-import { reasonOf } from './errors.ts'
+import { reasonOf } from '@quorate/lease/internal'
 import type { WebSocketConnection, WebSocketListener } from './transport.ts'
 
 const opcodes = { text: 1, close: 8, ping: 9, pong: 10 }

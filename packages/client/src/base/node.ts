@@ -1,7 +1,7 @@
 // Talks to one URL: a node, or a proxy in front of one or several. Calls share a WebSocket. Other requests use HTTP, and so
 // do calls if a proxy rejects the upgrade. Nothing is sent twice here.
 
-import { TransientMap } from '@quorate/lease/internal'
+import { reasonOf, TransientMap } from '@quorate/lease/internal'
 import { openTransport } from '#transport'
 import { checkSignalOption, type SignalOptions } from './abort.ts'
 import { Attempt, type Attempts, type Timeouts } from './attempt.ts'
@@ -115,7 +115,7 @@ export class Node {
     const { current } = this.credentials
     if (current.token === null) {
       const fail = (error: unknown): void =>
-        attempt.settle(new NoResponse(`the token function has failed: ${error}`, false))
+        attempt.settle(new NoResponse(`the token function has failed: ${reasonOf(error)}`, false))
       return void this.credentials
         .fetchToken()
         .then(() => this.#attempts.get(attempt) && this.#dispatch(attempt), fail)

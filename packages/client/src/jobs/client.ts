@@ -5,6 +5,7 @@ import { checkSignalOption, type SignalOptions } from '../base/abort.ts'
 import { type InputOf, ServiceCalls } from '../base/calls.ts'
 import { type ChangeOptions, orNull } from '../base/conditions.ts'
 import { encodeJson } from '../base/encode.ts'
+import { warnProcess } from '../base/node.ts'
 import { type ClientOptions, Nodes } from '../base/nodes.ts'
 import type {
   JobChange,
@@ -204,7 +205,7 @@ export class JobClient implements AsyncDisposable {
     const calls = openCalls(this.#options)
     const working = new Lease({ within: [this.#open], signal: options.signal })
     try {
-      await performWork(calls, handlers, working.signal)
+      await performWork(calls, handlers, working.signal, this.#options.warn ?? warnProcess)
     } finally {
       working.dispose()
       calls.nodes.close()

@@ -6,9 +6,10 @@ import type { AddressInfo } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { test } from 'uvu'
-import { equal, is, ok } from 'uvu/assert'
+import { equal, is, match, ok, unreachable } from 'uvu/assert'
 import { ServiceCalls } from '../base/calls.ts'
 import { Nodes } from '../base/nodes.ts'
+import { JobClient } from './client.ts'
 import { performWork, type Work } from './work.ts'
 
 interface Run {
@@ -18,13 +19,20 @@ interface Run {
   /** Ends the application. */
   readonly stop: AbortController
   readonly responseTimeoutMs?: number
+  warn?(message: string): void
 }
 
 const formatLease = (leaseMs: number, isStopped = false): string =>
   JSON.stringify({ result: { leaseMs, isStopped } })
 
 /** Lets an application perform one run, whose handler is `greet`, until `stop` ends the application. */
-async function perform({ greet, respond, stop, responseTimeoutMs = 2_000 }: Run): Promise<void> {
+async function perform({
+  greet,
+  respond,
+  stop,
+  responseTimeoutMs = 2_000,
+  warn = unreachable,
+}: Run): Promise<void> {
   let events: ServerResponse
   const server = createServer((request, response) => {
     // A probe.
@@ -38,7 +46,7 @@ async function perform({ greet, respond, stop, responseTimeoutMs = 2_000 }: Run)
     responseTimeoutMs,
     webSocket: false,
   })
-  await performWork(new ServiceCalls(nodes, 'jobs'), { greet }, stop.signal)
+  await performWork(new ServiceCalls(nodes, 'jobs'), { greet }, stop.signal, warn)
   nodes.close()
   server.closeAllConnections()
   server.close()
@@ -217,6 +225,53 @@ test('no outcome is sent for a handler that was aborted because its node was sil
     paths.filter((path) => !path?.endsWith('renewAttempt')),
     [],
   )
+})
+
+test('a failed handler reports its reason, and its output ends with the stack and the causes', async () => {
+  const stop = new AbortController()
+  let last = { message: '', output: '' }
+  await perform({
+    stop,
+    greet({ log }) {
+      log('Hello')
+      stop.abort()
+      // Node.js throws this if no address of a host accepts the connection.
+      throw new AggregateError([new Error('refused ::1'), new Error('refused 127.0.0.1')])
+    },
+    async respond(request, response) {
+      last = JSON.parse(await text(request))
+      response.end(formatLease(60_000))
+    },
+  })
+  is(last.message, 'refused ::1, refused 127.0.0.1')
+  match(last.output, /^Hello\nAggregateError\n +at .*greet.*Caused by: Error: refused ::1/s)
+})
+
+test('a handler that ignores its signal causes a warning, which is also in the output', async () => {
+  const stop = new AbortController()
+  const warnings: string[] = []
+  let requests = 0
+  let output = ''
+  await perform({
+    stop,
+    greet: () => once(stop.signal, 'abort'),
+    warn(message) {
+      warnings.push(message)
+      stop.abort()
+    },
+    async respond(request, response) {
+      output += JSON.parse(await text(request)).output
+      response.end(formatLease(600_000, ++requests > 1))
+    },
+  })
+  match(output, /handler 'greet' .* run 1 .* signal/)
+  equal(warnings, [output.trim()])
+})
+
+test('closing the client stops its work, and a handler must be a function', async () => {
+  const client = new JobClient({ urls: ['http://127.0.0.1:1'] })
+  match(`${await client.work({ greet: 5 as never }).catch(String)}`, 'handlers.greet must be a function')
+  await Promise.all([client.work({ greet() {} }), client.close()])
 })
 
 test.run()

@@ -5,7 +5,7 @@
 // application or the node is cut off.
 
 import { Lease, RenewableLease } from '@quorate/lease'
-import { pause } from '@quorate/lease/internal'
+import { pause, reasonOf, stackOf } from '@quorate/lease/internal'
 import type { ServiceCalls } from '../base/calls.ts'
 import { rejectField } from '../base/encode.ts'
 import { failureOf } from '../base/errors.ts'
@@ -27,8 +27,13 @@ export interface Work extends Omit<HandlerRun, 'handler' | 'input'> {
   log(line: string): void
 }
 
-/** Performs a run. If it throws, the run has failed. */
+/** Performs a run. If it throws, the run has failed, and its output ends with the error's stack and causes. */
 export type Handler = (work: Work) => unknown
+
+type Warn = (message: string) => void
+
+/** A handler that still runs this long after its signal causes a warning, in milliseconds. */
+const stopMsMax = 5_000
 
 /** Time between two renewals, which also carry the output. A lease that is about to end gets a quarter of its rest. */
 const renewalMs = { usual: 1_250, least: 250 }
@@ -56,6 +61,7 @@ export async function performWork(
   calls: JobCalls,
   handlers: Readonly<Record<string, Handler>>,
   signal: AbortSignal,
+  warn: Warn,
 ): Promise<void> {
   const input = { handlers: Object.keys(handlers) }
   const retry = { signal, untilMs: Number.POSITIVE_INFINITY }
@@ -67,7 +73,7 @@ export async function performWork(
           if (worker.run.run === value.run) worker.abort(new Error('The run was stopped'))
       if (value?.type !== 'run') continue
       const { run } = value
-      const worker = new RunWorker(calls, node, run)
+      const worker = new RunWorker(calls, node, run, warn)
       workers.set(
         worker,
         worker.perform(handlers[run.handler] as Handler).finally(() => workers.delete(worker)),
@@ -89,6 +95,7 @@ class RunWorker {
   readonly run: HandlerRun
   readonly #calls: JobCalls
   readonly #node: Node
+  readonly #warn: Warn
   /** The lease that the node grants. Once it has ended, the node no longer waits for the outcome. `null` at first. */
   #lease: RenewableLease | null = null
   /** Ends when the run is stopped. The node then still waits for the outcome. */
@@ -98,7 +105,8 @@ class RunWorker {
   readonly #output = new Output()
 
   /** @param node URL that has sent the run */
-  constructor(calls: JobCalls, node: Node, run: HandlerRun) {
+  constructor(calls: JobCalls, node: Node, run: HandlerRun, warn: Warn) {
+    this.#warn = warn
     this.run = run
     this.#calls = calls
     this.#node = node
@@ -125,6 +133,7 @@ class RunWorker {
   /** Renews the lease while the handler runs, and then reports the outcome. */
   async #runWithin(lease: Lease, handler: Handler, signal: AbortSignal): Promise<void> {
     const finished = new AbortController()
+    signal.addEventListener('abort', () => void this.#warnUnlessFinished(finished.signal))
     const called = this.#call(handler, signal).finally(() => finished.abort())
     while (!finished.signal.aborted && !lease.signal.aborted) {
       await pause(Math.max(Math.min(this.#leaseMs / 4, renewalMs.usual), renewalMs.least), {
@@ -139,13 +148,24 @@ class RunWorker {
     await this.#send(outcome)
   }
 
+  async #warnUnlessFinished(finished: AbortSignal): Promise<void> {
+    await pause(stopMsMax, { signal: finished })
+    if (finished.aborted) return
+    const { handler, run } = this.run
+    const message = `The handler '${handler}' of run ${run} still runs ${stopMsMax / 1000} seconds after its signal has fired, so the job may run twice at the same time. Pass the signal to everything that it awaits`
+    this.#output.add(`${message}\n`)
+    this.#warn(message)
+  }
+
   async #call(handler: Handler, signal: AbortSignal): Promise<Outcome> {
     const log = (line: string): void => this.#output.add(`${line}\n`)
     try {
       await handler({ ...this.run, signal, log })
       return { ok: true }
     } catch (error) {
-      return { ok: false, message: `${(error as Error)?.message ?? error}`.slice(0, 1_000) }
+      // A handler that throws its signal's reason has only obeyed.
+      if (!signal.aborted || error !== signal.reason) log(stackOf(error))
+      return { ok: false, message: reasonOf(error).slice(0, 1_000) }
     }
   }
 

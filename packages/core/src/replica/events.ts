@@ -42,6 +42,7 @@ export type Warning =
   | MachineFailed
   | LeadingFailed
   | SettingReset
+  | SignalIgnored
 
 /**
  * `openReplica` waits, because another replica holds this node's vote. `replica.on` cannot report this warning, because
@@ -79,6 +80,17 @@ export interface MachineFailed {
 export interface LeadingFailed {
   readonly notice: 'leading-failed'
   readonly error: unknown
+  readonly text: string
+}
+
+/**
+ * An effect's handler, or a function given to `replica.whileLeading`, still runs five seconds after its signal has fired.
+ * The group no longer waits for it, so the same work may start again, even in this process.
+ */
+export interface SignalIgnored {
+  readonly notice: 'signal-ignored'
+  /** Key of the effect; `null` for `whileLeading`. */
+  readonly key: string | null
   readonly text: string
 }
 
@@ -155,7 +167,10 @@ export interface ReplicaEventMap {
     readonly name: string
     readonly key: string
     readonly attempt: number
+    /** The message, with those of its causes. */
     readonly error: string
+    /** The thrown value, with its stack. */
+    readonly cause: unknown
   }
   /**
    * This replica is up to date after it was opened or had to catch up. `snapshot` is the index of the snapshot that it

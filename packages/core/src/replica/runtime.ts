@@ -197,8 +197,9 @@ export class ReplicaRuntime {
       isDraining: () => this.drains.until !== null,
       isPrimary: () => this.participation.primary,
       clusterTimeMs: () => this.loop.clusterTimeMs,
-      failed: ({ name, key, attempt }, error) =>
-        this.events.publish('effect-failed', { name, key, attempt, error }),
+      failed: ({ name, key, attempt }, error, cause) =>
+        this.events.publish('effect-failed', { name, key, attempt, error, cause }),
+      warn,
       submit: (command, input) => this.submissions.submitOwn(command, input),
     })
     this.#cronSearch = new CronSearch({

@@ -1,6 +1,7 @@
 // Turns errors into what a client is told: a status, a code for applications, a message for people, and the outcome.
 
 import type { Codec } from '@quorate/client/base'
+import { reasonOf } from '@quorate/client/base'
 import type { QuorateErrorCode } from '@quorate/core'
 import { QuorateError, Rejection } from '@quorate/core'
 import { RequestError, ServiceBug } from '../errors.ts'
@@ -108,8 +109,8 @@ export class Failures {
     const { status, code, message, cause } = bug
     this.log.error(code === 'internal' ? cause : bug)
     if (!this.#showsBugs) return { status, code, message: `${message}. The log of this node has the details` }
-    const { message: detail = String(cause), stack } = Object(cause) as Partial<Error>
-    return { status, code, message: `${message}: ${detail}`, details: { stack } }
+    const { stack } = Object(cause) as Partial<Error>
+    return { status, code, message: `${message}: ${reasonOf(cause)}`, details: { stack } }
   }
 }
 

@@ -1,6 +1,7 @@
 // Keeps clients from filling the service's log. The journal would make room by deleting the audit.
 
 import { inspect } from 'node:util'
+import { reasonOf } from '@quorate/client/base'
 import type { BaseLogger, Bindings, ChildLoggerOptions } from 'pino'
 
 /** A logger such as that of pino. */
@@ -36,7 +37,10 @@ export function limitErrors(log: Log): Log {
       if (count > errorsMax) return
       // An error may quote a whole request.
       if (first instanceof Error)
-        log[level]({ err: { stack: cut(inspect(first)) } }, cut(rest[0] ?? first.message))
+        log[level](
+          { err: { stack: cut(inspect(first)) } },
+          cut(rest[0] ?? (first.message || reasonOf(first))),
+        )
       else log[level](first, ...rest)
     }
   return Object.assign(Object.create(log), { warn: limit('warn'), error: limit('error') })

@@ -5,7 +5,7 @@ import { once } from 'node:events'
 import { chownSync, existsSync, readFileSync } from 'node:fs'
 import { get } from 'node:https'
 import { type AbsentService, type NodeReport, ServiceError, type Status } from '@quorate/client'
-import { longWaitMs, pause, resultOf } from '@quorate/client/base'
+import { longWaitMs, pause, reasonOf, resultOf } from '@quorate/client/base'
 import type { Stored } from '@quorate/core/ports'
 import { editNodeList, leaveCluster } from '@quorate/privileged'
 import type { Io } from '@quorate/server/command-line'
@@ -351,7 +351,7 @@ export async function fetchCa(url: URL, { caHash }: JoinToken): Promise<string> 
     }
   } catch (error) {
     const advice = 'Check the address, and allow this TCP port between the hosts'
-    throw new CliError(1, `Cannot reach ${url.origin}: ${(error as Error).message.trim()}. ${advice}`)
+    throw new CliError(1, `Cannot reach ${url.origin}: ${reasonOf(error).trim()}. ${advice}`)
   }
   if (hashCa(ca) === caHash) return ca
   throw new CliError(

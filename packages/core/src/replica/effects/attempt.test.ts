@@ -32,6 +32,7 @@ function begin(handler: EffectHandler, leaseLeftMs: () => number): Attempt {
     handler,
     clock: systemClock,
     leaseLeftMs,
+    ignoredSignal: () => {},
   })
 }
 

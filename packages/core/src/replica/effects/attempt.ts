@@ -1,6 +1,7 @@
 // One attempt to perform an effect. It runs the handler and determines the outcome.
 
 import { type HeldLease, Lease } from '@quorate/lease'
+import { reasonOf } from '@quorate/lease/internal'
 import { messageOf, QuorateError, Rejection } from '../../errors.ts'
 import { decode } from '../../machine/data/decode.ts'
 import { frozenCopy } from '../../machine/data/frozen-copy.ts'
@@ -57,6 +58,8 @@ interface AttemptOptions {
   readonly clock: Clock
   /** Returns for how long this process holds the lease; 0 or less if it has expired. */
   leaseLeftMs(): number
+  /** Called if the handler still runs `graceMs` after its signal has fired. */
+  ignoredSignal(): void
 }
 
 /** How long an attempt waits for its handler after the signal has fired. */
@@ -68,6 +71,8 @@ export class Attempt {
   readonly outcome: Promise<EffectOutcome>
   /** True if no attempt may follow: the handler has done its work, or has thrown a `Rejection`. */
   isLast = false
+  /** The value that has made the attempt fail. */
+  thrown: unknown
   readonly #options: AttemptOptions
   readonly #lease: Lease
   #end: (outcome: EffectOutcome) => void = () => {}
@@ -117,7 +122,11 @@ export class Attempt {
     this.#cancelTimer()
     const { clock } = this.#options
     const waitMs = Math.max(graceMs, this.#lentUntilMs - clock.monotonicMs())
-    this.#cancelTimer = clock.setTimer(waitMs, () => this.#end(outcome))
+    this.#cancelTimer = clock.setTimer(waitMs, () => {
+      // A handler that has lent its lease waits for the borrower on purpose.
+      if (waitMs === graceMs) this.#options.ignoredSignal()
+      this.#end(outcome)
+    })
   }
 
   async #run(): Promise<void> {
@@ -150,9 +159,10 @@ export class Attempt {
       this.isLast = this.#abortedAs === null
       return { status: 'done', result: frozenCopy(result, `The result of the effect '${name}'`) }
     } catch (error) {
+      this.thrown = error
       if (hasReturned) return unrecordable(error)
       this.isLast = error instanceof Rejection && this.#abortedAs === null
-      return { status: 'failed', error: messageOf(error) }
+      return { status: 'failed', error: reasonOf(error) }
     }
   }
 }

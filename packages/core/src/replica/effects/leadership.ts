@@ -3,7 +3,7 @@
 // process that hangs.
 
 import { Lease } from '@quorate/lease'
-import { messageOf } from '../../errors.ts'
+import { reasonOf } from '@quorate/lease/internal'
 import type { EffectRules } from '../../machine/effects/definitions.ts'
 import { type Effects, leadership, reservedKey } from '../../machine/effects/effects.ts'
 import type { Incarnation } from '../../model/identity.ts'
@@ -110,7 +110,7 @@ export class Leadership {
         await duty.lead({ signal, token, lease })
       } catch (error) {
         if (signal.aborted) return
-        const text = `A function given to whileLeading failed, and this replica no longer leads: ${messageOf(error)}`
+        const text = `A function given to whileLeading failed, and this replica no longer leads: ${reasonOf(error)}`
         this.#options.failed({ notice: 'leading-failed', error, text })
         fail(error)
       }

@@ -21,6 +21,7 @@ const self = { nodeid: 1, incarnation: 7 as Incarnation }
 const workerOf = (effects: Effects, options: object = {}): EffectWorker =>
   new EffectWorker({
     failed: () => {},
+    warn: () => {},
     clock: systemClock,
     isDraining: () => false,
     effects: () => effects,

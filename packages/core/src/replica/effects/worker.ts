@@ -23,6 +23,7 @@ import type { Incarnation } from '../../model/identity.ts'
 import type { CancelTimer, Clock } from '../../ports/clock.ts'
 import { leapMsMax } from '../../protocol/time.ts'
 import { leaseEnded } from '../call-errors.ts'
+import type { SignalIgnored } from '../events.ts'
 import { Attempt, type EffectHandler, endingMs, graceMs, unrecordable } from './attempt.ts'
 
 interface Assignment {
@@ -41,8 +42,9 @@ interface EffectWorkerOptions {
   /** Whether the group can commit what this process submits. */
   isPrimary(): boolean
   clusterTimeMs(): number
-  /** Called with the message of an attempt's error. */
-  failed(effect: Effect, error: string): void
+  /** Called with the message of an attempt's error, and with what was thrown. */
+  failed(effect: Effect, error: string, cause: unknown): void
+  warn(warning: SignalIgnored): void
   submit(command: '$offer', offer: Offer): Promise<unknown>
   submit(command: '$settle', settlement: Settlement): Promise<unknown>
 }
@@ -226,15 +228,27 @@ export class EffectWorker {
             clock: this.#options.clock,
             // An attempt that has lost its effect must not use a new lease of this process.
             leaseLeftMs: () => (this.#isAssigned(effect) ? this.#leaseLeftMs() : 0),
+            ignoredSignal: () => this.#warnOfIgnoredSignal(effect),
           })
     const outcome = attempt?.outcome ?? Promise.resolve<EffectOutcome>({ status: 'lost' })
     const over = outcome.then((outcome) => {
-      if (outcome.status === 'failed' && !isReserved(effect.name)) this.#options.failed(effect, outcome.error)
+      if (outcome.status === 'failed' && !isReserved(effect.name))
+        this.#options.failed(effect, outcome.error, attempt?.thrown)
       // Leadership never ends, and needs its pause after every failure.
       const isLast = attempt?.isLast === true && !isReserved(effect.name)
       return this.#report(effect, outcome, work && isLast ? { ...work.rules, attempts: 0 } : work?.rules)
     })
     this.#assignments.set(effect.token, { effect, attempt, over })
+  }
+
+  #warnOfIgnoredSignal({ name, key }: Effect): void {
+    // Without a majority, a handler that has stopped its work may still wait for a command.
+    if (this.#ended || !this.#options.isPrimary()) return
+    const subject = isReserved(name)
+      ? 'A function given to whileLeading'
+      : `The handler '${name}' of the effect ${key}`
+    const text = `${subject} still runs ${graceMs} ms after its signal has fired, so its work may run twice at the same time. Pass the signal to everything that it awaits`
+    this.#options.warn({ notice: 'signal-ignored', key: isReserved(name) ? null : key, text })
   }
 
   /** Reports the outcome. After an error, tries again while the effect is assigned to this process. */
@@ -255,7 +269,7 @@ export class EffectWorker {
         if (error instanceof QuorateError && ['BadOption', 'Unserializable'].includes(error.code)) {
           outcome =
             first.status === 'done' ? unrecordable(error) : { status: 'failed', error: messageOf(error) }
-          if (first.status === 'done') this.#options.failed(effect, outcome.error)
+          if (first.status === 'done') this.#options.failed(effect, outcome.error, error)
         } else await this.#pause()
       }
     this.#assignments.delete(token)

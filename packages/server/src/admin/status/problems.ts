@@ -1,6 +1,7 @@
 // The problems that services report, and the events for the start and the end of every problem.
 
 import type { Identity, Problem, Status } from '@quorate/client'
+import { reasonOf } from '@quorate/client/base'
 import { QuorateError, type ReplicaStatus } from '@quorate/core'
 import { Scope } from '../../access/prefixes.ts'
 import type { FindProblems, FoundProblem, ProblemOptions } from '../../service/reports.ts'
@@ -107,7 +108,7 @@ function collect(find: FindProblems): FoundProblem[] {
   } catch (error) {
     // During an upgrade, the state does not have the version that the service expects.
     if (error instanceof QuorateError) return []
-    const message = shorten(`A check for problems has failed: ${error}`)
+    const message = shorten(`A check for problems has failed: ${reasonOf(error)}`)
     return [{ code: 'check-failed', message, hint: 'Look for a bug in the function given to addProblems' }]
   }
 }

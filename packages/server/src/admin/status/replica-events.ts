@@ -38,9 +38,9 @@ export function recordReplica(
   replica.on('migrated', ({ from, to }) =>
     record(info('migration', `The group has migrated its state from version ${from} to ${to}`, { from, to })),
   )
-  replica.on('effect-failed', ({ error, ...facts }) => {
+  replica.on('effect-failed', ({ error, cause, ...facts }) => {
     const message = `Attempt ${facts.attempt} of the effect ${facts.key} has failed on this node: ${error}`
-    record({ kind: 'effect', level: 'warn', message, facts })
+    record({ kind: 'effect', level: 'warn', message, facts, error: cause })
   })
   // A node hands over while it closes, so these events must outlive the others.
   followHandOvers(replica, record)

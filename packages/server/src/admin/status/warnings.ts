@@ -87,6 +87,7 @@ const rules: { readonly [Notice in Warning['notice']]: Rule<Extract<Warning, { n
   'fencing-rejected': 'event',
   'intact-minority': 'event',
   'setting-reset': 'event',
+  'signal-ignored': 'event',
   'slow-function': 'event',
   // These come only before a node serves clients, or after it. The other nodes report it as silent.
   'hand-over-failed': 'event',

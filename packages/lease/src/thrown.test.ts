@@ -1,0 +1,35 @@
+import { test } from 'uvu'
+import { is, match } from 'uvu/assert'
+import { reasonOf, stackOf } from './thrown.ts'
+
+const refused = new AggregateError([new Error('refused ::1'), new Error('refused 127.0.0.1')])
+const cyclic = new Error('again')
+cyclic.cause = cyclic
+const revoked = Proxy.revocable({}, {})
+revoked.revoke()
+
+const reasons: readonly (readonly [thrown: unknown, reason: string])[] = [
+  [refused, 'refused ::1, refused 127.0.0.1'],
+  [new TypeError('fetch failed', { cause: refused }), 'fetch failed: refused ::1, refused 127.0.0.1'],
+  [new Error('Cannot print (no paper)', { cause: new Error('no paper') }), 'Cannot print (no paper)'],
+  [new RangeError(), 'RangeError'],
+  [cyclic, 'again'],
+  ['a string', 'a string'],
+  [undefined, 'undefined'],
+  [Symbol('odd'), 'Symbol(odd)'],
+  [Object.assign(Object.create(null), { status: 404 }), '{"status":404}'],
+  [revoked.proxy, 'The thrown value cannot be read. Throw an Error'],
+]
+
+for (const [thrown, reason] of reasons)
+  test(`a thrown value has the reason: ${reason}`, () => {
+    is(reasonOf(thrown), reason)
+    match(stackOf(thrown), reason.slice(-9))
+  })
+
+test('the stack includes those of all causes', () => {
+  const stack = stackOf(new TypeError('fetch failed', { cause: refused }))
+  match(stack, /^TypeError: fetch failed\n +at .*Caused by: AggregateError.*::1\n +at .*127.0.0.1\n +at /s)
+})
+
+test.run()

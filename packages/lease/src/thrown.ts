@@ -1,0 +1,49 @@
+// Describes thrown values for all packages, also in browsers. An error's own message often lacks the reason: `fetch`
+// has it in `cause`, and a connection to a host with several addresses fails with an empty `AggregateError`.
+
+const unreadable = 'The thrown value cannot be read. Throw an Error'
+
+/** Maximum number of errors in one description. */
+const errorsMax = 20
+
+/** Returns a thrown value with its causes and aggregated errors, the outermost first. */
+function unwrap(thrown: unknown): unknown[] {
+  const found = new Set([thrown])
+  for (const each of found) {
+    const { cause, errors } = Object(each)
+    for (const inner of [errors, cause].flat()) if (inner && found.size < errorsMax) found.add(inner)
+  }
+  return [...found]
+}
+
+function ownMessage(thrown: unknown): string {
+  if (typeof thrown !== 'object' || thrown === null) return String(thrown)
+  return 'message' in thrown ? String(thrown.message) : JSON.stringify(thrown)
+}
+
+/** Returns the message of a thrown value, and those of its causes that it does not quote. Never throws. */
+export function reasonOf(thrown: unknown): string {
+  try {
+    const [own = '', ...inner] = unwrap(thrown).map(ownMessage)
+    const causes = inner.filter((each, place) => ![own, ...inner.slice(0, place)].join().includes(each))
+    return [own, causes.join(', ')].filter((part) => part !== '').join(': ') || String(thrown)
+  } catch {
+    return unreadable
+  }
+}
+
+function ownStack(thrown: unknown): string {
+  const message = ownMessage(thrown)
+  const { stack = message } = Object(thrown)
+  // In Firefox and Safari, a stack lacks the message.
+  return `${stack}`.includes(message) ? stack : `${message}\n${stack}`
+}
+
+/** Returns the stacks of a thrown value and of its causes. Omits other properties, which may hold secrets. Never throws. */
+export function stackOf(thrown: unknown): string {
+  try {
+    return unwrap(thrown).map(ownStack).join('\nCaused by: ')
+  } catch {
+    return unreadable
+  }
+}
