@@ -1,5 +1,7 @@
 // Every public call takes its signal as `{ signal }`, as the calls of Node.js do, and rejects any other form.
 
+// biome-ignore-all lint/correctness/noComponentHookFactories: the capitalized cases are no components of React.
+
 import { setImmediate } from 'node:timers/promises'
 import { connect, downloadBackup, JobClient, LockClient, StoreClient } from '@quorate/client'
 import { Nodes, pause, readBatches, ServiceCalls, typedJson } from '@quorate/client/base'
