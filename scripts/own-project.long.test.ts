@@ -65,7 +65,7 @@ test('one command creates a project, whose tests pass', async () => {
   const { end, errors } = await create('tickets')
   is(end, 0, errors)
   // With this variable of our own test runner, the project's would print no report.
-  match(await shell('npm test'), /pass 2\n/)
+  match(await shell('npm test'), /pass 3\n/)
 })
 
 const managers = {
@@ -101,7 +101,7 @@ for (const [name, manager] of Object.entries(managers))
     ]
     appendFileSync(join(copy, '.yarnrc.yml'), `${lines.join('\n')}\n`)
     const commands = ['install', 'run test', 'run build'].map((command) => `${manager} ${command}`)
-    match(await shell(commands.join('; '), copy), /pass 2\n/)
+    match(await shell(commands.join('; '), copy), /pass 3\n/)
     const code = readFileSync(join(copy, 'dist/tickets.mjs'), 'utf8')
     for (const cpu of ['x64', 'arm64']) ok(code.includes(`/linux_${cpu}/koffi.node\n`), cpu)
     match(await shell('dist/tickets.mjs --help', copy), 'Usage: tickets')

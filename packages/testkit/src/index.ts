@@ -75,13 +75,13 @@ export type { VirtualClock } from './virtual/clock.ts'
 export { VirtualCluster, type VirtualClusterOptions, type VirtualPorts } from './virtual/cluster.ts'
 export type { VirtualProcess } from './virtual/process.ts'
 export type { ServiceFault } from './virtual/service/faults.ts'
-export type { AppliedCommand } from './virtual/service/outcomes.ts'
+export type {
+  Acting,
+  CausedFault,
+  SimulatedCaller,
+  SimulatedRun,
+  SimulateServiceOptions,
+} from './virtual/service/options.ts'
 export type { ServiceCluster } from './virtual/service/service-cluster.ts'
-export {
-  type Acting,
-  type CausedFault,
-  type SimulatedCaller,
-  type SimulatedRun,
-  type SimulateServiceOptions,
-  simulateService,
-} from './virtual/service/simulate-service.ts'
+export { simulateService } from './virtual/service/simulate-service.ts'
+export type { AppliedCommand } from './virtual/service/transcript.ts'

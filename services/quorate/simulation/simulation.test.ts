@@ -2,8 +2,8 @@
 
 import { runSimulation } from '@quorate/testkit'
 import { test } from 'uvu'
-import { ok } from 'uvu/assert'
-import { isSample } from '../../../test/support/sample.ts'
+import { is, ok } from 'uvu/assert'
+import { isSample, unlessSample } from '../../../test/support/sample.ts'
 
 const file = new URL('simulation.ts', import.meta.url)
 
@@ -11,6 +11,13 @@ test('the clients of all services keep their promises under simulated faults', a
   // Seed 4 plays only the locks, and no upgrade.
   const { events } = await runSimulation(file, isSample ? { seed: 4 } : { seed: 1, seeds: 8 })
   ok(events['lock held'] && (isSample || events['run succeeded']), `${Object.keys(events)}`)
+})
+
+// Sessions have random ids, which decide the order of their rows and timers.
+unlessSample(test)('a seed has the same entries and times, alone and after another seed', async () => {
+  const replay = new URL('replay.test-support.ts', import.meta.url)
+  const { events } = await runSimulation(replay, { seeds: 2 })
+  is(Object.keys(events).filter((name) => name.startsWith('digest')).length, 1)
 })
 
 test.run()

@@ -17,10 +17,11 @@ export default function play({ seed }: { readonly seed: number }) {
   const all = [ledger, createStoreWorkload(), createLockWorkload(), createJobWorkload(), board]
   const workloads =
     seed % 9 === 0 ? all : all.filter((_, place) => place === Math.floor(seed / 2) % all.length)
-  const { service, previous } = createBuilds(ledger.task)
+  const { service } = createBuilds(ledger.task)
   return simulateService(service, {
     seed,
-    previous,
+    // `addAndGive` has this bug on purpose.
+    expectedErrors: [/a second command, 'give'/],
     // With a short history, slow readers must start over.
     ...(workloads[0] === board && seed % 3 > 0 && { node: { history: { entriesMax: 32 } } }),
     onStart: ({ replica }) => workloads.includes(board) && board.follow(replica),

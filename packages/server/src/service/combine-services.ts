@@ -72,7 +72,7 @@ export function combineServices<Parts extends ServiceParts>({
     return { namespace, part: machine === undefined ? null : name, versions: part.versions }
   })
   const machine = combine({ ...naming, previous: previous?.machine, parts: machines })
-  return { machine: machine as never, mounts, parts, build }
+  return { machine: machine as never, mounts, parts, build, previous }
 }
 
 function fail(problem: string): never {

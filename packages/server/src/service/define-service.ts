@@ -130,6 +130,8 @@ export interface Service<M extends Machine = Machine> {
   readonly machine: M
   readonly mounts: readonly Mount[]
   readonly build: string | undefined
+  /** The service of the version before this one, if the definition names it. */
+  readonly previous?: Service | undefined
 }
 
 type Values<All> = All[keyof All]
@@ -209,6 +211,7 @@ export function defineService<
   const service: Service & ServicePart = {
     machine,
     build,
+    previous: previous as Service | undefined,
     versions,
     mounts: [{ namespace, part: null, versions }],
   }

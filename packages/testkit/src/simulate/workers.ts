@@ -7,11 +7,14 @@ const workerMark = Symbol.for('quorate.simulationWorker')
 /** Whether this process only plays simulations. */
 export const isWorker = (): boolean => workerMark in globalThis
 
+/** Declares that simulations may take this process over. */
+export const becomeWorker = (): void => void Reflect.set(globalThis, workerMark, true)
+
 /** Called in a worker: performs the jobs that it receives, one after the other. */
 export function serveJobs<Job, Result extends Serializable>(
   perform: (job: Job) => Result | Promise<Result>,
 ): void {
-  Reflect.set(globalThis, workerMark, true)
+  becomeWorker()
   // The callback prevents an error if the parent has ended.
   process.on('message', async (job: Job) =>
     process.send?.(await perform(job), undefined, undefined, () => {}),

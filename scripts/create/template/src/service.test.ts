@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { connect } from '@quorate/client'
 import { DevGroup } from '@quorate/server'
-import { MachineStage } from '@quorate/testkit'
+import { MachineStage, runSimulation } from '@quorate/testkit'
 import { machine, service } from './service.ts'
 
 test('the value never falls below zero', () => {
@@ -18,4 +18,8 @@ test('the value survives the crash of a node', async () => {
   await client.submit.add(5)
   await group.crash(1)
   assert.equal(await client.query.value(), 5)
+})
+
+test('the value stays at zero or above under random faults', { timeout: 300_000 }, async () => {
+  await runSimulation(new URL('simulation.ts', import.meta.url), { seeds: 3 })
 })

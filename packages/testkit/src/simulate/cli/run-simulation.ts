@@ -5,8 +5,8 @@ import { fileURLToPath } from 'node:url'
 import { UsageError } from '@quorate/server/command-line'
 import { addCounts, findFutileCommands } from '../command-counts.ts'
 import type { SimulationResult } from '../replicas/simulate.ts'
-import { runJobs } from '../workers.ts'
-import type { SeedJob, SeedResult } from './player.ts'
+import { becomeWorker, runJobs } from '../workers.ts'
+import { playSeed, type SeedJob, type SeedResult } from './play-seed.ts'
 
 /** Path of the workers' script. Its extension is that of this file: `.ts`, or `.js` after a build. */
 const player = fileURLToPath(new URL(`./player${extname(import.meta.url)}`, import.meta.url))
@@ -18,13 +18,28 @@ export interface RunSimulationOptions {
   readonly seed?: number
   /** Number of worker processes. Default: 1. */
   readonly jobs?: number
+  /** Real time in which a failed run of a service is shrunk, in milliseconds. Default: 30,000. */
+  readonly shrinkMs?: number
 }
+
+export const defaultShrinkMs = 30_000
+
+interface PlayOptions extends RunSimulationOptions {
+  /** True: the report of a failed service ends with the whole run. */
+  readonly hasTrace?: boolean
+  /** True: the seeds run in this process, to which a debugger is attached. */
+  readonly isInProcess?: boolean
+}
+
+/** Returns a line that names what the seeds have not tested; none if they have run everything. */
+export const describeNeverRan = ({ neverRan = [] }: SimulationResult): string[] =>
+  neverRan.length === 0 ? [] : [`No seed has run these: ${neverRan.join(', ')}`]
 
 /**
  * Plays seeds of a file whose default export calls `simulateService` or `simulate`. They run in other processes, so that the
- * timers and sockets of your test runner stay untouched. Returns the sum of their counts.
+ * timers and sockets of your test runner stay untouched. Returns the sum of their counts, and prints what never ran.
  *
- * @throws {Error} a run has failed, and the message has its seed and its trace; or a command has never succeeded
+ * @throws {Error} a run has failed, and the message has its seed and its report; or a command has never succeeded
  */
 export async function runSimulation(
   file: string | URL,
@@ -32,13 +47,21 @@ export async function runSimulation(
 ): Promise<SimulationResult> {
   const { total, failures } = await playSeeds(file, options)
   if (failures.length > 0) throw new Error(failures.join('\n'))
+  for (const line of describeNeverRan(total)) console.log(line)
   return total
 }
 
 /** Stops after the first failure. `total.seeds` includes the runs that have failed. */
 export async function playSeeds(
   file: string | URL,
-  { seeds = 1, seed: first = 1, jobs = 1 }: RunSimulationOptions,
+  {
+    seeds = 1,
+    seed: first = 1,
+    jobs = 1,
+    shrinkMs = defaultShrinkMs,
+    hasTrace = false,
+    isInProcess,
+  }: PlayOptions,
   onProgress: (runs: number) => void = () => {},
 ): Promise<{ readonly total: SimulationResult; readonly failures: readonly string[] }> {
   const path = typeof file === 'string' ? resolve(file) : fileURLToPath(file)
@@ -46,9 +69,10 @@ export async function playSeeds(
   const events: Record<string, number> = {}
   let total: SimulationResult = { seeds: 0, steps: 0, events, commands: {}, neverSucceeds: [] }
   function* listJobs(): Generator<SeedJob> {
-    for (let seed = first; seed < first + seeds && failures.length === 0; seed++) yield { file: path, seed }
+    for (let seed = first; seed < first + seeds && failures.length === 0; seed++)
+      yield { file: path, seed, shrinkMs, hasTrace }
   }
-  await runJobs<SeedJob, SeedResult>(player, listJobs(), jobs, ({ played, failure, rejection }) => {
+  const take = ({ played, failure, rejection }: SeedResult): void => {
     if (rejection !== undefined) throw new UsageError(rejection)
     if (failure !== undefined) failures.push(failure)
     for (const [kind, times] of Object.entries(played?.events ?? {}))
@@ -59,9 +83,14 @@ export async function playSeeds(
       events,
       commands: addCounts(total.commands, played?.commands ?? {}),
       neverSucceeds: played?.neverSucceeds ?? total.neverSucceeds,
+      neverRan: played?.neverRan?.filter((name) => total.neverRan?.includes(name) ?? true),
     }
     onProgress(total.seeds)
-  })
+  }
+  if (isInProcess) {
+    becomeWorker()
+    for (const job of listJobs()) take(await playSeed(job))
+  } else await runJobs(player, listJobs(), jobs, take)
   const futile = failures.length === 0 && findFutileCommands(total.commands, total.neverSucceeds)
   return { total, failures: futile ? [futile] : failures }
 }

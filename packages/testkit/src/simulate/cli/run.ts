@@ -1,11 +1,12 @@
 // The CLI `quorate-simulate`.
 
 import { existsSync } from 'node:fs'
+import inspector from 'node:inspector'
 import { availableParallelism } from 'node:os'
 import { createCli, Option, runCli, UsageError, wholeNumber } from '@quorate/server/command-line'
 import type { ReplicaEventKind } from '../replicas/census.ts'
 import type { WorldEventKind } from '../world/statistics.ts'
-import { playSeeds } from './run-simulation.ts'
+import { defaultShrinkMs, describeNeverRan, playSeeds } from './run-simulation.ts'
 
 const progressMs = 5000
 
@@ -27,6 +28,10 @@ interface SimulateArguments {
   readonly from: number
   readonly jobs: number
   readonly verbose: boolean
+  /** In seconds. */
+  readonly shrink: number
+  readonly trace: boolean
+  readonly isDebugged: boolean
 }
 
 export async function run(args: readonly string[]): Promise<number> {
@@ -44,25 +49,55 @@ export async function run(args: readonly string[]): Promise<number> {
         .argParser(wholeNumber())
         .conflicts(['seeds', 'from', 'jobs']),
     )
+    .option('--inspect', 'with --seed: waits for a debugger, and then plays the seed once, in this process')
+    .option(
+      '--shrink <seconds>',
+      'time in which a failed run of a service is shrunk',
+      wholeNumber(),
+      defaultShrinkMs / 1000,
+    )
+    .option('--trace', 'prints all entries, faults and warnings of a failed run of a service', false)
     .option('--verbose', 'counts all events, including those of the protocol', false)
     .addHelpText('after', notes)
-    .action(async (file, { seed, ...options }) => {
+    .action(async (file, { seed, inspect, ...options }) => {
       if (!existsSync(file)) throw new UsageError(`${file} does not exist.`)
       const one = seed === undefined ? {} : { seeds: 1, from: seed, jobs: 1 }
-      exitCode = await play({ file, ...options, ...one })
+      if (inspect && seed === undefined) throw new UsageError('--inspect needs --seed.')
+      if (inspect && inspector.url() === undefined) inspector.open(undefined, undefined, true)
+      // This also covers `node --inspect`, and editors that attach automatically.
+      const isDebugged = seed !== undefined && inspector.url() !== undefined
+      exitCode = await play({ file, ...options, ...one, isDebugged })
     })
   return (await runCli(cli, args)) || exitCode
 }
 
-async function play({ file, seeds, from, jobs, verbose }: SimulateArguments): Promise<number> {
+async function play({
+  file,
+  seeds,
+  from,
+  jobs,
+  verbose,
+  shrink,
+  trace,
+  isDebugged,
+}: SimulateArguments): Promise<number> {
   const beganAt = performance.now()
   let runs = 0
   const progress = (): string => {
     const speed = (1000 * runs) / (performance.now() - beganAt)
     return `${runs} of ${seeds} seeds, ${speed.toFixed(1)} a second`
   }
-  const timer = setInterval(() => console.error(progress()), progressMs)
-  const { total, failures } = await playSeeds(file, { seeds, seed: from, jobs }, (count) => {
+  const timer = isDebugged ? undefined : setInterval(() => console.error(progress()), progressMs)
+  // Shrinking would hit each breakpoint again and again.
+  const options = {
+    seeds,
+    seed: from,
+    jobs,
+    shrinkMs: isDebugged ? 0 : 1000 * shrink,
+    hasTrace: trace,
+    isInProcess: isDebugged,
+  }
+  const { total, failures } = await playSeeds(file, options, (count) => {
     runs = count
   }).finally(() => clearInterval(timer))
   // Only `simulate` counts the events of the overview.
@@ -73,7 +108,14 @@ async function play({ file, seeds, from, jobs, verbose }: SimulateArguments): Pr
       `${String(succeeded).padStart(12)}  of ${submitted} calls of ${name} have succeeded`,
   )
   const end = failures.length > 0 ? 'and a failure' : 'all well'
-  console.log([...seen, ...commands, ...failures, `${progress()}, ${total.steps} steps, ${end}`].join('\n'))
+  console.log(
+    [
+      ...seen,
+      ...commands,
+      ...(failures.length > 0 ? failures : describeNeverRan(total)),
+      `${progress()}, ${total.steps} steps, ${end}`,
+    ].join('\n'),
+  )
   return failures.length > 0 ? 1 : 0
 }
 

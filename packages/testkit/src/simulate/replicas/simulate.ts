@@ -53,6 +53,8 @@ export interface SimulationResult {
   readonly commands: CommandCounts
   /** The option with this name. */
   readonly neverSucceeds: readonly string[]
+  /** The commands, timers, effects and faults that no seed has run, such as `timer expire`. Only for `simulateService`. */
+  readonly neverRan?: readonly string[] | undefined
 }
 
 const traceLines = 60

@@ -51,6 +51,11 @@ export class EventLoop implements ClusterClock {
     return new Promise((resolve) => this.setTimer(ms, resolve))
   }
 
+  /** Puts all clocks forward together. Timers that are due meanwhile fire late, and intervals fire only once. */
+  leap(ms: number): void {
+    this.#nowMs += ms
+  }
+
   runIn(process: VirtualProcess, event: () => void): void {
     this.#ready.push([process, event])
   }
@@ -87,14 +92,16 @@ export class EventLoop implements ClusterClock {
   run<T>(main: () => Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       let isOver = false
-      const end = (): void => {
+      const end = (settle: () => void): void => {
+        if (isOver) return
         isOver = true
-        process.off('unhandledRejection', fail).off('uncaughtException', fail)
+        // The promises of the last event still belong to this run, and more of them may fail.
+        nextTurn(() => {
+          process.off('unhandledRejection', fail).off('uncaughtException', fail)
+          settle()
+        })
       }
-      const fail = (error: unknown): void => {
-        end()
-        reject(error)
-      }
+      const fail = (error: unknown): void => end(() => reject(error))
       const turn = (): void => {
         if (isOver) return
         if (this.#outside.length > 0)
@@ -103,10 +110,7 @@ export class EventLoop implements ClusterClock {
         this.#step()
       }
       process.on('unhandledRejection', fail).on('uncaughtException', fail)
-      this.call(this.root, main).then((result) => {
-        end()
-        resolve(result)
-      }, fail)
+      this.call(this.root, main).then((result) => end(() => resolve(result)), fail)
       nextTurn(turn)
     })
   }

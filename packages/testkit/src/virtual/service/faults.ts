@@ -1,11 +1,14 @@
 // The faults of a simulated service. Each leaves a majority reachable, and is over when its promise resolves.
 
 import type { Service } from '@quorate/server'
+import type { Random } from '../../simulate/world/random.ts'
 import type { VirtualProcess } from '../process.ts'
 import type { ServiceCluster } from './service-cluster.ts'
 
 interface FaultContext {
   readonly cluster: ServiceCluster
+  /** Belongs to this fault alone, so that it does the same if a shrunk run lacks other faults. */
+  readonly random: Random
   /** The node that the fault hits, if it hits one. */
   readonly nodeid: number
   /** The client that the fault hits, if it hits one. */
@@ -14,7 +17,7 @@ interface FaultContext {
   last(ms: number): Promise<void>
   /** Lets the callers act many times concurrently. */
   burst(): Promise<unknown>
-  readonly upgrade: Service | undefined
+  readonly upgrade: Service
 }
 
 interface Fault {
@@ -35,11 +38,12 @@ const onNode = (cause: (context: FaultContext) => unknown, ms: number): Fault =>
 })
 
 const onConnections = (
-  cause: (socket: ReturnType<ServiceCluster['listConnections']>[number], cluster: ServiceCluster) => void,
+  cause: (socket: ReturnType<ServiceCluster['listConnections']>[number], context: FaultContext) => void,
 ): Fault => ({
   target: 'client',
-  cause({ cluster, client }) {
-    for (const socket of cluster.listConnections(client)) if (!cluster.random.oneIn(4)) cause(socket, cluster)
+  cause(context) {
+    const { cluster, client, random } = context
+    for (const socket of cluster.listConnections(client)) if (!random.oneIn(4)) cause(socket, context)
   },
 })
 
@@ -82,10 +86,14 @@ export const faults: Readonly<Record<ServiceFault, Fault>> = {
       for (const nodeid of cluster.nodes) {
         await cluster.repair()
         cluster.note(`fault: upgrade of node ${nodeid}`)
-        await cluster.install(nodeid, upgrade as Service)
+        await cluster.install(nodeid, upgrade)
         await cluster.repair()
         await cluster.clock.advance(3_000)
       }
+      await cluster.until(
+        'the group switches to the new version',
+        () => cluster.service(1).replica.version === upgrade.machine.version,
+      )
     },
   },
   reset: onConnections((socket) => socket.reset()),
@@ -95,14 +103,14 @@ export const faults: Readonly<Record<ServiceFault, Fault>> = {
       if (end) end.isMuted = true
   }),
   /** The requests or the responses arrive up to 20 s late, long after the client has sent them elsewhere. */
-  delay: onConnections((socket, { random, clock }) => {
+  delay: onConnections((socket, { random, cluster: { clock } }) => {
     const end = random.pick([socket, socket.peer])
     if (end) end.arrivalMs = Math.max(end.arrivalMs, clock.monotonicMs() + random.below(20_000))
   }),
   'proxy-errors': {
     target: 'all',
-    async cause({ cluster, last }) {
-      const { random, balancer, proxies } = cluster
+    async cause({ cluster, random, last }) {
+      const { balancer, proxies } = cluster
       const failing = [balancer, random.pick(proxies)]
       for (const proxy of failing) proxy.fail(random.pick(proxyStatuses))
       await last(2_000)

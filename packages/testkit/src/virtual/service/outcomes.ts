@@ -1,9 +1,9 @@
 // Compares what the callers were told with what the group has applied.
 
 import { type OnceOptions, ServiceError } from '@quorate/client'
-import type { HistoryRecord, Replica } from '@quorate/core'
 import type { Service } from '@quorate/server'
 import type { CommandCounts } from '../../simulate/command-counts.ts'
+import type { AppliedCommand } from './transcript.ts'
 
 interface Calls {
   submitted: number
@@ -12,14 +12,6 @@ interface Calls {
   unapplied: number
   /** True if a call has had an `idempotencyKey`, so that several may stand for one command. */
   hasOwnKeys: boolean
-}
-
-/** A command whose reducer has succeeded. */
-export interface AppliedCommand extends Pick<HistoryRecord, 'input'> {
-  /** `undefined` if no client has called it. */
-  readonly caller: string | undefined
-  /** That of a part is named `PART/NAME`. */
-  readonly name: string
 }
 
 function isPlainCommand({ mounts }: Service, path: string): boolean {
@@ -39,12 +31,6 @@ function isPlainCommand({ mounts }: Service, path: string): boolean {
 export class Outcomes {
   /** By operation. That of a part is named `PART/NAME`. */
   readonly #calls = new Map<string, Calls>()
-  /** The successful commands of each entry. All replicas report the same. */
-  readonly #applied = new Map<number, readonly AppliedCommand[]>()
-
-  get applied(): AppliedCommand[] {
-    return [...this.#applied].sort(([a], [b]) => a - b).flatMap(([, commands]) => commands)
-  }
 
   get counts(): CommandCounts {
     return Object.fromEntries(
@@ -68,31 +54,11 @@ export class Outcomes {
     })
   }
 
-  /** @param onState receives the state after each entry */
-  follow({ history }: Replica, onState: (state: unknown) => void): void {
-    history.follow(({ entries }) => {
-      for (const { index, records, state } of entries) {
-        const done = records.filter(({ kind, outcome }) => kind === 'command' && outcome.status === 'done')
-        if (done.length > 0)
-          this.#applied.set(
-            index,
-            done.map(({ part, name, input, caller }) => ({
-              name: part === null ? name : `${part}/${name}`,
-              input,
-              caller,
-            })),
-          )
-        onState(state)
-      }
-    })
-  }
-
   /**
    * Returns a violation if a command was applied more often than its calls allow, or less often than they were confirmed.
    * An operation in the long form may submit any command, so each of its calls allows one more.
    */
-  findViolation(service: Service): string | undefined {
-    const { applied } = this
+  findViolation(service: Service, applied: readonly AppliedCommand[]): string | undefined {
     const others = [...this.#calls].filter(([name]) => !isPlainCommand(service, name))
     const slack = others.reduce((sum, [, { submitted, unapplied }]) => sum + submitted - unapplied, 0)
     for (const [name, { submitted, succeeded, unapplied, hasOwnKeys }] of this.#calls) {

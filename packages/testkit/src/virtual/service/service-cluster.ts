@@ -9,6 +9,7 @@ import type { VirtualProcess } from '../process.ts'
 import { EventLoop } from './event-loop.ts'
 import { replaceGlobals, type World } from './globals.ts'
 import { ReverseProxy } from './proxy.ts'
+import { formatMoment } from './report.ts'
 import { Tcp, type VirtualSocket } from './tcp.ts'
 
 export interface ServiceClusterOptions<M extends Machine = Machine> {
@@ -19,7 +20,9 @@ export interface ServiceClusterOptions<M extends Machine = Machine> {
   /** Options of each node. Unless `insecure` is set, clients need a token. */
   readonly node?: Pick<NodeOptions, 'insecure' | 'limits' | 'bounds' | 'history'>
   /** Called in a node's process after each of its starts. */
-  readonly onStart?: (node: OpenNode<M>, nodeid: number) => void
+  readonly onStart?: (node: OpenNode<M>, nodeid: number, build: Service) => void
+  /** Called for each error that a node logs, with the stack of its first cause. */
+  readonly onError?: (message: string, stack: string) => void
 }
 
 /** How a client reaches the nodes: directly, through a proxy in front of each, or through one balancer. */
@@ -34,6 +37,9 @@ const rotationMs = 1
 
 /** Interval of the balancer's health checks, in milliseconds. */
 const healthCheckMs = 2_000
+
+/** pino's number for the level `error`. */
+const errorLevel = 50
 
 /** The ring of the cluster. While it stalls, nothing is delivered, and nobody is told. */
 class Ring {
@@ -140,7 +146,7 @@ export class ServiceCluster<M extends Machine = Machine> extends VirtualCluster<
 
   /** Adds a line to the trace. */
   note(line: string): void {
-    this.trace.push(`${(this.clock.monotonicMs() / 1000).toFixed(3).padStart(8)}  ${line}`)
+    this.trace.push(formatMoment({ atMs: this.clock.monotonicMs(), text: line }))
   }
 
   /** Runs `work` in the process of a node, which must run. */
@@ -207,10 +213,12 @@ export class ServiceCluster<M extends Machine = Machine> extends VirtualCluster<
     const { nodeid } = process
     this.#processes.set(nodeid, process)
     const write = (line: string): void => {
-      const { msg, err } = JSON.parse(line)
+      const { level, msg, err } = JSON.parse(line)
       this.note(`node ${nodeid}: ${err?.stack ?? msg}`)
+      if (level >= errorLevel) this.#options.onError?.(msg, err?.stack?.split('[cause]: ').at(-1) ?? '')
     }
-    const node = await openNode(this.#builds.get(nodeid) as Service<M>, {
+    const build = this.#builds.get(nodeid) as Service
+    const node = await openNode(build as Service<M>, {
       ...this.#options.node,
       ...ports,
       group: 'simulated',
@@ -219,7 +227,7 @@ export class ServiceCluster<M extends Machine = Machine> extends VirtualCluster<
       log: pino({ level: 'warn' }, { write }),
     })
     await node.listen(portOf(nodeid), '127.0.0.1')
-    this.#options.onStart?.(node, nodeid)
+    this.#options.onStart?.(node, nodeid, build)
     return node
   }
 }

@@ -1,0 +1,108 @@
+// A small service with one bug at a time. The variable BUG chooses it, and EXPECTED lets the simulation expect its error.
+
+import { defineMachine, Table } from '@quorate/core'
+import { defineService } from '@quorate/server'
+import { z } from 'zod'
+import type { SimulatedCaller } from './options.ts'
+import { simulateService } from './simulate-service.ts'
+
+const { BUG: bug, EXPECTED: expected } = process.env
+
+function breakIn(place: string): void {
+  if (bug === place) throw new TypeError(`a bug in ${place}`)
+}
+
+let lastId = 0
+
+const first = defineMachine({
+  name: 'seats',
+  version: 1,
+  initial: () => ({ seats: new Table<{ id: number; status: 'held' | 'sold' }>(), sold: 0 }),
+  inputs: { hold: z.string(), buy: z.string() },
+  timers: {
+    expire: ({ seats }, seat: string) => seats.delete(seat),
+    remind: () => breakIn('timers'),
+    unused() {},
+  },
+  effects: { mail: { done: () => breakIn('effects') }, unused: { done() {} } },
+  reducers: {
+    hold({ seats }, seat, ctx) {
+      if (seats.has(seat)) throw ctx.rejection('taken')
+      seats.set(seat, { id: bug === 'module variable' ? ++lastId : seats.size, status: 'held' })
+      ctx.schedule(
+        seat,
+        bug === 'forgotten lease' ? { ttlMs: 86_400_000 } : { afterMs: 600_000 },
+        'expire',
+        seat,
+      )
+      ctx.schedule('reminder', { cron: '* * * * * *' }, 'remind')
+    },
+    buy(state, seat, ctx) {
+      breakIn('reducers')
+      state.seats.set(seat, { id: state.seats.get(seat)?.id ?? 0, status: 'sold' })
+      state.sold += 1
+      if (!bug?.startsWith('forgotten')) ctx.cancel(seat)
+      ctx.start(seat, 'mail')
+    },
+  },
+  onMembership(state, { left }) {
+    breakIn('onMembership')
+    if (bug === 'needs a crash' && left.length > 0) state.sold += 1_000
+  },
+})
+
+const v1 = defineService({
+  machine: first,
+  commands: { hold: 'client', buy: 'client' },
+  queries: { sold: ({ sold }) => breakIn('queries') ?? sold },
+  watches: { sold: ({ sold }) => breakIn('watches') ?? sold },
+  authenticate: (name) => breakIn('authenticate') ?? { name },
+  perform: {
+    async mail() {
+      breakIn('perform')
+      throw new Error('The mail server is down, which is no bug')
+    },
+  },
+  setup(node) {
+    breakIn('setup')
+    node.addProblems(() => breakIn('addProblems') ?? [])
+    node.replica.whileLeading(() => breakIn('whileLeading'))
+  },
+})
+
+const v2 = defineService({
+  ...v1.definition,
+  ...(bug !== 'migrate without a previous service' && { previous: v1 }),
+  machine: defineMachine({
+    ...first.definition,
+    version: 2,
+    previous: first,
+    migrate: (old) => breakIn('migrate') ?? breakIn('migrate without a previous service') ?? old,
+  }),
+})
+
+/** It ignores failures, as a careless test does. The simulation must notice the bugs by itself. */
+const createCaller = (token: string): SimulatedCaller<typeof v1> => ({
+  token,
+  async act({ client, random }) {
+    const seat = `A${random.below(1_000)}`
+    const watch = async (): Promise<void> => {
+      for await (const _ of client.watch.sold()) return
+    }
+    await Promise.allSettled([
+      client.submit.hold(seat).then(() => client.submit.buy(seat)),
+      client.query.sold(),
+      watch(),
+    ])
+  },
+})
+
+export default ({ seed }: { readonly seed: number }) =>
+  simulateService(bug?.startsWith('migrate') ? (v2 as unknown as typeof v1) : v1, {
+    seed,
+    durationMs: bug === 'needs a crash' ? 30_000 : 5_000,
+    callers: { ann: createCaller('ann'), bob: createCaller('bob') },
+    faults: bug?.startsWith('migrate') || bug === 'nothing to upgrade' ? ['upgrade'] : ['crash', 'burst'],
+    invariant: ({ seats, sold }) => seats.size < sold && 'a sold seat is free again',
+    ...(expected !== undefined && { expectedErrors: [new RegExp(expected)] }),
+  })

@@ -1,0 +1,13 @@
+// Plays the same short run for each seed, and counts the digest of its state as an event.
+
+import { simulateService } from '@quorate/testkit'
+import { createLockWorkload } from './lock-callers.ts'
+import { createBuilds } from './service.ts'
+
+export default () =>
+  simulateService(createBuilds(async () => {}).service, {
+    seed: 2,
+    durationMs: 10_000,
+    callers: createLockWorkload().callers,
+    check: (_, run) => run.count(`digest ${run.cluster.service(1).replica.inspect(0).digest}`),
+  })
