@@ -34,6 +34,14 @@ export function nest(
     names.reduce(sectionBelow, root).set(last, readings.get(path))
   }
 
+  /** A list whose items were all rejected must not look empty. But a rejected field of an object can take its default. */
+  function staysMissing(path: readonly string[], own: Shape): boolean {
+    return missing
+      .map((each) => each.split(separator))
+      .filter((names) => path.every((name, place) => names[place] === name))
+      .some((names) => mustBeNull(own) || !own.names.includes(names[path.length] ?? ''))
+  }
+
   /** @param entered the references of the empty sections around this one. They end a recursive schema */
   function build(
     section: Section,
@@ -44,8 +52,10 @@ export function nest(
     const own = declared.narrow(section)
     const references = section.size === 0 ? [...entered, ...own.references] : []
     for (const name of own.required) {
-      if (section.has(name) || missing.includes([...path, name].join(separator))) continue
-      if (mayBeEmpty(own.at(name), references)) section.set(name, new Section())
+      const below = own.at(name)
+      if (section.has(name) || staysMissing([...path, name], below)) continue
+      if (mustBeNull(below)) section.set(name, null)
+      else if (mayBeEmpty(below, references)) section.set(name, new Section())
     }
     const valueAt = (name: string): unknown => {
       const value = section.get(name)
@@ -73,6 +83,12 @@ function sectionBelow(section: Section, name: string): Section {
   section.set(name, added)
   return added
 }
+
+/** Whether `null` is the only value that the schema accepts without keys. */
+const mustBeNull = (shape: Shape): boolean => shape.isNullable && !shape.hasDefault && needsKeys(shape)
+
+const needsKeys = (shape: Shape): boolean =>
+  shape.container === null || shape.required.some((name) => shape.at(name).container === null)
 
 const mayBeEmpty = ({ container, hasDefault, references }: Shape, entered: readonly string[]): boolean =>
   container !== null && !hasDefault && !references.some((each) => entered.includes(each))

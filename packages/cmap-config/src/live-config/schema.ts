@@ -49,6 +49,10 @@ export async function accept<T>(
   for (const [path, below] of levelsOf(found.keys(), separator))
     if (readings.delete(path))
       rejections.set(path, `it cannot have a value, because it is the section that contains ${below}`)
+  for (const path of [...readings.keys()].filter((each) => shape.isStray(each.split(separator)))) {
+    readings.delete(path)
+    rejections.set(path, 'it lies in a list, whose items must have numbers as names')
+  }
   const rejected = new Map<string, Rejected>()
   for (;;) {
     // Only a default or an earlier value may replace an invalid one. An empty section is neither.

@@ -33,6 +33,13 @@ const kinds = z.discriminatedUnion('kind', [
 const deletions: Record<string, readonly [z.ZodType, Keys, string, unknown]> = {
   'the last key of a record': [flags, { 'a.x': 'on' }, 'a.x', {}],
   'the last key of a nullable record': [flags.nullable(), { 'a.x': 'on' }, 'a.x', {}],
+  'the required key of a nullable section': [
+    z.object({ h: z.string() }).nullable(),
+    { 'a.h': 'x' },
+    'a.h',
+    null,
+  ],
+  'a nullable value': [z.string().nullable(), { a: 'x' }, 'a', null],
   'the only key of a section': [db, { 'a.pool': '50' }, 'a.pool', { pool: 5 }],
   'the only key of a section with a default': [
     db.default({ pool: 7 }),
@@ -193,6 +200,19 @@ test("with random schemas and edits, the running value of valid keys equals a fr
         deepStrictEqual({ seed, keys, value, problems }, { seed, keys, value: next.value, problems: [] })
     }
   }
+})
+
+test('a start fails if the only item of a list or record is invalid, and there is no default', async () => {
+  for (const a of [z.array(z.int()), flags])
+    await rejects(open(new MemoryMap({ 'app.a.0': 'bad' }), z.object({ a })), { name: 'ConfigError' })
+})
+
+test('a stray key in a list is rejected alone', async () => {
+  const { value, problems } = await open(
+    new MemoryMap(inApp({ 'a.0': 'x', 'a.y': 'y' })),
+    z.object({ a: names }),
+  )
+  deepStrictEqual([value, problems.map(({ key }) => key)], [{ a: ['x'] }, ['app.a.y']])
 })
 
 test.run()

@@ -32,11 +32,13 @@ export class Shape {
   /** The shape of a schema that does not describe itself. */
   static readonly unknown: Shape = new Shape({}, [])
 
+  readonly isNullable: boolean
   readonly #root: JsonSchema
   /** Without `null`, which no key can hold. */
   readonly #variants: readonly Variant[]
 
   private constructor(root: JsonSchema, variants: readonly Variant[]) {
+    this.isNullable = variants.flat().some(({ type }) => type?.includes('null'))
     this.#root = root
     this.#variants = variants.filter((variant) => !variant.some(({ type }) => type === 'null'))
   }
@@ -87,6 +89,12 @@ export class Shape {
   at(name: string): Shape {
     const variants = this.#variants.flatMap((variant) => this.#below(variant, name))
     return new Shape(this.#root, variants)
+  }
+
+  /** Returns whether a path leads through an array by a name that is no index. */
+  isStray([name, ...deeper]: readonly string[]): boolean {
+    if (name === undefined) return false
+    return (this.container === 'array' && !isIndex(name)) || this.at(name).isStray(deeper)
   }
 
   /** Keeps the variants that can be a section with these values. In a discriminated union, only one remains. */
