@@ -42,7 +42,8 @@ export const isStorage = (path: string): boolean => existsSync(join(storageFolde
 export async function checkDirectory(path: string): Promise<void> {
   await makeDirectory(path)
   checkAccess(path)
-  const foreign = listContents(path).find((name) => !names.includes(name))
+  // A service's `--dev` keeps its separate data in the same directory.
+  const foreign = listContents(path).find((name) => !names.includes(name) && !name.startsWith('dev-'))
   // A new directory with other files is probably the wrong one. But no stray file may keep a replica from starting.
   if (foreign !== undefined && isStorage(path))
     process.emitWarning(`${path} holds '${foreign}', which is not part of its data. Move it elsewhere`, {

@@ -214,7 +214,9 @@ async function open<M extends Machine>(
       ...options.bounds,
     }),
   )
-  const timeline = keep(new Timeline(log && options.isQuiet ? log.child({}, { level: 'warn' }) : log))
+  const timeline = keep(
+    new Timeline(options.isQuiet && log?.level === 'info' ? log.child({}, { level: 'warn' }) : log),
+  )
   const metrics = new Registry()
   countEvents(metrics, replica)
   measureSyncs(metrics, storage)

@@ -30,7 +30,7 @@ export async function runInPlayground<M extends Machine>(
     port,
     tls,
     log,
-    insecure: options.insecure === true || isLoopback(host),
+    insecure: options.insecure ?? isLoopback(host),
     // The developer's own web page has another port, such as Vite's 5173.
     allowedHosts: [...(options.allowedHosts ?? []), 'localhost', '127.0.0.1'],
     isQuiet: true,

@@ -5,6 +5,7 @@ import { existsSync, readdirSync, statSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { connect } from '@quorate/client'
 import { defineMachine } from '@quorate/core'
+import { openStorage } from '@quorate/storage'
 import { pino } from 'pino'
 import { test } from 'uvu'
 import { z } from 'zod'
@@ -44,6 +45,8 @@ test('a node keeps its data, can be closed twice, and leaves neither files nor l
     assert.equal(existsSync(dirname(socket)), false)
     assert.equal(readdirSync(`${storage}/dev-tickets.tickets`).includes('unsaved'), false)
   }
+  // The same application then starts without `dev`.
+  await (await openStorage({ path: storage })).close()
 })
 
 unlessSample(test)('the clients continue while the playground crashes and restarts each node', async () => {
