@@ -312,7 +312,7 @@ export class ApplicationState {
       if (!context.mayGrow && measure() > before)
         throw new Rejection(
           'memory-full',
-          'The memory of the group is full (limits.stateBytesMax), and this command would add data. Delete data first, or give the nodes a larger heap',
+          'The memory of the group is full (limits.stateBytesMax), and this command would add data. Delete data first, or give the nodes a larger heap. If the command has an idempotency key, a retry needs a new one',
         )
     }
   }

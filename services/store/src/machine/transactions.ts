@@ -181,7 +181,10 @@ export function transact(state: State, input: TransactionInput, ctx: Context): T
   const plan = prepare(state, input, input.caller, ctx.stateBytesMax)
   // A deletion allows growth, which must not let a put slip through.
   if (ctx.isMemoryFull && flatten(plan).some(({ type }) => type === 'put'))
-    throw ctx.rejection('memory-full', `The memory of the group is full. ${roomAdvice}`)
+    throw ctx.rejection(
+      'memory-full',
+      `The memory of the group is full. ${roomAdvice}. If the command has an idempotency key, a retry needs a new one`,
+    )
   const revision = new Revision(state, ctx, input.caller.name)
   const perform = (step: Step): number => {
     if (step.type === 'range') return 0

@@ -37,8 +37,16 @@ test('a problem precedes the rejections, and a higher limit ends them', async ()
     await replica.submit.add(30_000)
     await expectMetric('code="memory-full"')
     is(await replica.submit.add(1).catch(({ code }) => code), 'memory-full')
+    const add = (key: string) => replica.with({ idempotency: { client: 'ann', key } }).submit.add(1)
+    const readRejection = () =>
+      add('first').then(
+        () => 'none',
+        ({ message }) => message,
+      )
+    match(await readRejection(), 'a retry needs a new one')
     replica.tune({ limits: { stateBytesMax: 200_000 } })
-    await replica.submit.add(1)
+    await add('second')
+    match(await readRejection(), 'a retry needs a new one')
     await expectMetric('quorate_state_limit_bytes 200000')
   } finally {
     await close()
