@@ -71,7 +71,9 @@ test('`force` continues only if each node that responds says that it has no majo
   const failing =
     (status: number, code: string, blockedNode?: number): RequestListener =>
     (_, response) =>
-      response.writeHead(status).end(JSON.stringify({ error: { code, message: code, blockedNode } }))
+      response
+        .writeHead(status, { 'quorate-node': 1 })
+        .end(JSON.stringify({ error: { code, message: code, blockedNode } }))
   const cases: readonly (readonly [RequestListener, RegExp])[] = [
     [failing(503, 'no-response'), /^1: /],
     [failing(503, 'catching-up'), /^1: /],

@@ -159,7 +159,7 @@ export class ServiceCalls<Types extends Operations = Record<Kind, AnyCalls>> {
 
   /**
    * Follows a watch with a feed, and names the node of each value. The value is `null` after a stream that was
-   * silent until it closed, because a proxy may have held its values back.
+   * silent until it closed, because a proxy may have held its values back. It is also `null` while no node has room.
    *
    * @param input returns the input for each attempt to open a stream
    */

@@ -42,19 +42,19 @@ export interface Failure {
   readonly [detail: string]: unknown
 }
 
-/** Returns the failure that a node reports. Other web servers send, for example, `{"error": "Not Found"}`, which is none. */
-export function failureOf({ body }: NodeResponse): Failure | null {
+/**
+ * Returns the failure that a node reports. The errors of some gateways have a code and a message, too. So a failure counts
+ * only with the node's header, or with an outcome: a node that still replays its log sends no such header.
+ */
+export function failureOf({ body, isOwn }: NodeResponse): Failure | null {
   const error = (body as { readonly error?: Failure } | null)?.error
-  return typeof error?.code === 'string' ? error : null
+  if (typeof error?.code !== 'string') return null
+  return isOwn || error['outcome'] === 'unapplied' || error['outcome'] === 'unknown' ? error : null
 }
 
 /** Returns false for the response of a proxy, or of another server. */
-export function isFromNode(response: NodeResponse): boolean {
-  if (response.isOwn === true || hasResult(response)) return true
-  const failure = failureOf(response)
-  // The failures of some gateways have a code, too.
-  return failure !== null && (response.status < 500 || 'outcome' in failure)
-}
+export const isFromNode = (response: NodeResponse): boolean =>
+  response.isOwn === true || hasResult(response) || failureOf(response) !== null
 
 /** Returns whether a node, or a proxy in front of it, says that another node should be asked. */
 export const isUnavailable = (status: number): boolean => status >= 502 && status <= 504
@@ -91,9 +91,12 @@ export function resultOf<T>(response: NodeResponse): T {
 }
 
 /** Some routes return 409 with a result instead of an error. A success without a body has the status 204. */
-export function hasResult({ status, body }: NodeResponse): boolean {
+export function hasResult({ status, body, isOwn }: NodeResponse): boolean {
   const hasBody = body !== null && (body as { readonly error?: unknown }).error === undefined
-  return status === 204 || (hasBody && (status < 300 || (status === 409 && typeof body === 'object')))
+  return (
+    status === 204 ||
+    (hasBody && (status < 300 || (status === 409 && isOwn === true && typeof body === 'object')))
+  )
 }
 
 /** Describes a response in one line, for error messages. */

@@ -67,7 +67,9 @@ test('a client that has had a stream waits for its node, however long it is away
 
 test('a refused stream is opened on another node, but other requests stay with the first node', async () => {
   const rejection = { error: { code: 'too-many-streams', message: '' } }
-  const full = createServer((_, response) => void response.writeHead(429).end(JSON.stringify(rejection)))
+  const full = createServer(
+    (_, response) => void response.writeHead(429, { 'quorate-node': 1 }).end(JSON.stringify(rejection)),
+  )
   /** Has no majority, and says so in each stream. */
   const cutOff = createServer((_, response) => {
     response.writeHead(200, { 'content-type': 'text/event-stream' }).end(eventText('no-quorum', {}))
@@ -117,7 +119,10 @@ test('the other nodes are asked only after a rejection that they may not share',
   let code = ''
   const servers = [
     createServer(
-      (_, response) => void response.writeHead(410).end(JSON.stringify({ error: { code, message: '' } })),
+      (_, response) =>
+        void response
+          .writeHead(410, { 'quorate-node': 1 })
+          .end(JSON.stringify({ error: { code, message: '' } })),
     ),
     createServer((_, response) => {
       response.writeHead(200, { 'content-type': 'text/event-stream' }).write(eventText('resumed', null))

@@ -2,7 +2,7 @@
 // can be missed. The events `current` and `missed` tell the caller to check the state for such changes.
 //
 // Most streams start with an event. If a stream ends without any event, a proxy may have held its events back. The
-// caller then gets `missed`, whose data is `{}`.
+// caller then gets `missed`, whose data is `{}`. It also gets this event repeatedly while no node has room for the stream.
 
 import { pause } from '@quorate/lease/internal'
 import { createParser, type EventSourceMessage } from 'eventsource-parser'
@@ -34,6 +34,12 @@ const rejectionsMax = 6
 const retryMs = { first: 200, most: 1_000 }
 
 /**
+ * A node counts the streams of a lost connection until it notices the loss. So a stream that has started waits for room,
+ * and asks again at each multiple of this time. All waiting streams then share one new connection. In milliseconds.
+ */
+const roomRetryMs = 2_000
+
+/**
  * Yields events until the signal fires. Each stream starts with the event `open`.
  *
  * @param next creates the request for each attempt to open a stream
@@ -47,16 +53,28 @@ export async function* follow(
 ): AsyncGenerator<ServiceEvent> {
   const { signal } = options
   let policy: Policy = options
+  let hasStarted = false
+  const waitsForRoom = (rejection: FinalResponse): boolean =>
+    hasStarted && failureOf(rejection)?.code === 'too-many-streams'
   for (let pauseMs = retryMs.first; ; ) {
     let rejections = 0
     const judge = (rejection: FinalResponse): 'elsewhere' | 'done' =>
+      !waitsForRoom(rejection) &&
       localRejections.includes(`${failureOf(rejection)?.code}`) &&
       ++rejections < Math.max(rejectionsMax, nodes.all.length)
         ? 'elsewhere'
         : 'done'
     const response = await nodes.ask(next, { ...policy, judge })
-    const { node, stream } = response
+    const { node, channel, stream } = response
+    if (waitsForRoom(response)) {
+      yield { event: 'missed', data: {}, id: undefined, node }
+      await pause(roomRetryMs - (performance.now() % roomRetryMs), { signal })
+      channel?.retire()
+      policy = { ...policy, after: node }
+      continue
+    }
     if (stream === undefined) throw errorOf(response)
+    hasStarted = true
     let [isFirst, hasMajority] = [true, true]
     for await (const { event = 'message', data, id } of parseEvents(stream)) {
       // This node has lost its majority. Another node may have one.
@@ -67,7 +85,7 @@ export async function* follow(
       isFirst = event === 'open'
     }
     throwIfAborted(signal)
-    node.reconnect()
+    channel?.retire()
     // If the current node has rejected this stream, it would send the next one to the same node again.
     policy = {
       ...options,

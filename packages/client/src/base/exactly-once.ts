@@ -30,6 +30,12 @@ const deadlineStepMs = 1_000
 /** A reading of the cluster time is used for this long, in milliseconds. */
 const readingMs = 60_000
 
+/** A reading is also dropped if the host has slept for this long, or if its clock was set. In milliseconds. */
+const sleepMsMax = 1_000
+
+/** Returns a value that grows by the time for which the host sleeps, because `performance.now()` stands still then. */
+const readSleepMs = (): number => Date.now() - performance.now()
+
 const timeRequest: Request = { method: 'POST', path: '/queries/admin/time', body: '', call: {} }
 
 /** A client id, which has one open command at a time. */
@@ -46,6 +52,8 @@ export class ExactlyOnce {
   /** Cluster time minus `performance.now()`. A wrong value is safe: the group then only rejects the command. */
   #aheadMs = 0
   #readAtMs = Number.NEGATIVE_INFINITY
+  /** Result of `readSleepMs` before the last reading. */
+  #sleepMs = 0
 
   constructor(nodes: Nodes) {
     this.#nodes = nodes
@@ -65,7 +73,7 @@ export class ExactlyOnce {
     }
     const slot = this.#freeSlots.pop() ?? { id: randomId(), sequence: 0 }
     const number = async (): Promise<Request> => {
-      if (performance.now() - this.#readAtMs > readingMs) await this.#readTime({ signal, untilMs })
+      if (this.#needsTime) await this.#readTime({ signal, untilMs })
       return this.#number(request, slot, untilMs)
     }
     let numbered: Promise<Request> | undefined
@@ -73,7 +81,7 @@ export class ExactlyOnce {
     const judge = (rejection: FinalResponse): 'again' | 'done' => {
       if (!isFirst || failureOf(rejection)?.code !== 'command-expired' || rejection.outcome !== 'unapplied')
         return 'done'
-      // Cluster time has moved otherwise than this host's clock, for example while the host was suspended.
+      // Cluster time has moved otherwise than both clocks of this host, for example while a virtual machine was paused.
       this.#readAtMs = Number.NEGATIVE_INFINITY
       numbered = undefined
       isFirst = false
@@ -88,6 +96,15 @@ export class ExactlyOnce {
     // The slot of an abandoned call is never used again: its command could still run after a later one (R10.12).
     this.#freeSlots.push(slot)
     return response
+  }
+
+  /**
+   * A sleep must be noticed before the command is sent. The connection is probably lost, so the first attempt would leave
+   * the command in doubt. It could then get no new number and deadline.
+   */
+  get #needsTime(): boolean {
+    const hasSlept = Math.abs(readSleepMs() - this.#sleepMs) > sleepMsMax
+    return hasSlept || performance.now() - this.#readAtMs > readingMs
   }
 
   /** The command stays valid for as long as a stall can make the client repeat it. */
@@ -105,11 +122,13 @@ export class ExactlyOnce {
   }
 
   async #readTime(policy: Policy): Promise<void> {
+    const sleepMs = readSleepMs()
     try {
       const { nowMs } = resultOf<{ result: { nowMs: number } }>(
         await this.#nodes.ask(timeRequest, policy),
       ).result
       this.#readAtMs = performance.now()
+      this.#sleepMs = sleepMs
       this.#aheadMs = nowMs - this.#readAtMs
     } catch (error) {
       if (!(error instanceof ServiceError)) throw error

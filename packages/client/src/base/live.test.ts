@@ -39,7 +39,9 @@ test('a live value that nobody uses is freed, and one whose subscribe is kept is
 
 test('closing the client ends a live value that waits after an error', async () => {
   const server = createServer((_, response) =>
-    response.writeHead(403).end(JSON.stringify({ error: { code: 'forbidden', message: 'No' } })),
+    response
+      .writeHead(403, { 'quorate-node': 1 })
+      .end(JSON.stringify({ error: { code: 'forbidden', message: 'No' } })),
   )
   const client = connect<Service>(await listen(server), { webSocket: false })
   const live = client.live.rows(1)

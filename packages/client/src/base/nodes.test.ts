@@ -71,7 +71,9 @@ test('a stall and its handshake extend the deadline, but a node that hangs or ha
     const server = createServer((_, response) => {
       const result = responses[Math.min(count++, responses.length - 1)]
       if (result)
-        response.writeHead(result[0]).end(JSON.stringify({ error: { code: result[1], message: '' } }))
+        response
+          .writeHead(result[0], { 'quorate-node': 1 })
+          .end(JSON.stringify({ error: { code: result[1], message: '' } }))
     })
     const nodes = new Nodes([await listen(server)], { responseTimeoutMs: 1_000 }, 0)
     await nodes.ask(() => ({ method: 'GET', path: '/' })).catch(() => {})

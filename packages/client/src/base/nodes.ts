@@ -3,7 +3,7 @@
 
 import { pause } from '@quorate/lease/internal'
 import { checkSignalOption } from './abort.ts'
-import { Silence, type Timeouts } from './attempt.ts'
+import { type Channel, Silence, type Timeouts } from './attempt.ts'
 import { Credentials } from './credentials.ts'
 import { checkDuration } from './encode.ts'
 import { decideOutcome, describe, errorOf, hasResult, inDoubt, isFromNode, isUnavailable } from './errors.ts'
@@ -44,6 +44,8 @@ export interface Policy extends RetryOptions, Pick<Timeouts, 'isUrgent' | 'moves
 /** The response with which `Nodes.ask` ends. */
 export interface FinalResponse extends NodeResponse {
   readonly node: Node
+  /** The connection on which the response has arrived. The node may already have a newer one. */
+  readonly channel: Channel | undefined
   readonly outcome: Outcome
   /** When the attempt that got this response was sent, on the clock of `performance.now()`. */
   readonly sentAtMs: number
@@ -238,7 +240,7 @@ export class Nodes {
     if (isUnavailable(result.status) || (isDenial(result) && !this.#given.includes(node))) return null
     this.#problems.delete(node)
     // With the spread first, this line would take a tenth of the client's CPU time.
-    return { node, outcome, sentAtMs: attempt.sentAtMs, ...result }
+    return { node, channel: attempt.flight?.channel, outcome, sentAtMs: attempt.sentAtMs, ...result }
   }
 
   /** Chooses another connection, and if possible another URL. Returns how often all have been asked. */

@@ -172,7 +172,7 @@ export class StoreClient implements AsyncDisposable {
    * deletion for each key that is gone. So a `Map` that follows the changes equals the store at each `current`.
    *
    * @throws {ServiceError} `unavailable`: no node could respond at the start, or the client was closed.
-   *   `too-many-streams`: no node has room for another watch
+   *   `too-many-streams`: no node has room for another watch at the start
    * @throws the signal's reason, when the signal fires
    */
   watch(prefix: string, options: SignalOptions = {}): AsyncGenerator<KeyChange> {

@@ -13,7 +13,7 @@ type Responder = (response: ServerResponse) => unknown
 const json =
   (status: number, body: unknown): Responder =>
   (response) =>
-    response.writeHead(status).end(JSON.stringify(body))
+    response.writeHead(status, { 'quorate-node': 1 }).end(JSON.stringify(body))
 const ok = (result: unknown): Responder => json(200, { result })
 const refuse = (status: number, code: string): Responder =>
   json(status, { error: { code, message: `${code}!` } })

@@ -119,6 +119,7 @@ test("a node's web page can read the answers of all nodes, but a foreign page ca
   ] as const) {
     const response = await app.inject({ url: '/queries/admin/status', headers: { origin, ...token } })
     equal([response.statusCode, allowedAt(response.headers)], [status, origin])
+    is(response.headers['access-control-expose-headers'], 'quorate-node')
   }
   const asks = { 'access-control-request-method': 'PUT', 'access-control-request-headers': 'authorization' }
   const preflight = await app.inject({ url: '/value', method: 'OPTIONS', headers: { origin, ...asks } })

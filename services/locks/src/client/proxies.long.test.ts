@@ -60,7 +60,7 @@ function refusingProxy(url: string, max: number, refused: string[] = []): Server
     const { url: path = '' } = incoming
     if (!/\/(release|closeSession)$/.test(path) || refused.length === max) return false
     refused.push(path)
-    response.writeHead(401).end('{"error": {"code": "unauthorized", "message": ""}}')
+    response.writeHead(401, { 'quorate-node': 1 }).end('{"error": {"code": "unauthorized", "message": ""}}')
     return true
   })
 }

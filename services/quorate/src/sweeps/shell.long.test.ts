@@ -270,7 +270,7 @@ test('each command survives a stall of the group and the handshake after it, and
     const [status, code] =
       lateMs < 2_000 ? [503, lateMs < 0 ? 'deadline-exceeded' : 'no-quorum'] : [403, 'forbidden']
     asked.add(url.split('/')[1] as string)
-    response.writeHead(status, { 'content-type': 'application/json' })
+    response.writeHead(status, { 'quorate-node': 1, 'content-type': 'application/json' })
     response.end(JSON.stringify({ error: { code, message: `The node says ${code}` } }))
   })
   await once(node.listen(0, '127.0.0.1'), 'listening')

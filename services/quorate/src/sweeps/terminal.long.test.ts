@@ -100,7 +100,10 @@ const userService = fileURLToPath(new URL('../../../../examples/live-limits/main
 
 test("the responses of a node cannot control the terminal, also in the CLI of a user's service", async () => {
   const node = createServer(({ url = '' }, response) => {
-    response.writeHead(url.startsWith('/failing') ? 403 : 200, { 'content-type': 'application/json' })
+    response.writeHead(url.startsWith('/failing') ? 403 : 200, {
+      'quorate-node': 1,
+      'content-type': 'application/json',
+    })
     response.end(
       JSON.stringify({
         result: evil,
