@@ -249,7 +249,7 @@ export class CommandCall extends ReadCall implements Call {
     // The code of the operation may fail without awaiting this command.
     this.progress = 'in-doubt'
     try {
-      const result = await this.#window.run(this.#sender, (onApplied) =>
+      const result = await this.#window.run(this.#sender, this.node.qualify(name), (onApplied) =>
         this.node.submitCommand(name, input, { idempotency, caller: this.caller, isParsed: true, onApplied }),
       )
       this.progress = 'applied'

@@ -2,7 +2,6 @@ import { once } from 'node:events'
 import type { Readable } from 'node:stream'
 import { mock } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
-import type { Replica } from '@quorate/core'
 import { test } from 'uvu'
 import { equal, is } from 'uvu/assert'
 import { anybody } from '../access/admission.ts'
@@ -11,7 +10,7 @@ import { defaultHttpLimits, type HttpLimits } from '../overload/limits.ts'
 import { type EventFeed, EventStreams } from './event-streams.ts'
 
 const streamsOf = (limits: Partial<HttpLimits> = {}): EventStreams =>
-  new EventStreams({} as Replica, () => ({ ...defaultHttpLimits, ...limits }), new FairScheduler())
+  new EventStreams({} as never, () => ({ ...defaultHttpLimits, ...limits }), new FairScheduler())
 
 /** Opens a stream, and returns it as a client would read it. */
 function open(feed: (wake: () => void) => EventFeed, streams = streamsOf()): Readable {

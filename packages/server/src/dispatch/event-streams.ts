@@ -2,7 +2,6 @@
 // fill the memory of the node.
 
 import { Readable } from 'node:stream'
-import type { Replica } from '@quorate/core'
 import { RequestError } from '../errors.ts'
 import type { FairScheduler } from '../overload/fair-scheduler.ts'
 import { type HttpLimits, Quota } from '../overload/limits.ts'
@@ -25,9 +24,15 @@ export interface EventFeed {
   close(): void
 }
 
+/** Tells whether this node has a majority. */
+interface Majority {
+  readonly isPresent: boolean
+  onChange(listener: () => void): () => void
+}
+
 /** The event streams of a node. */
 export class EventStreams {
-  readonly #replica: Replica
+  readonly #majority: Majority
   readonly #scheduler: FairScheduler
   readonly #quota: Quota
   readonly #open = new Set<EventStream>()
@@ -35,9 +40,9 @@ export class EventStreams {
   /** Time at which the recent writes of all streams are paid off: see `pacing`. */
   #paidAtMs = 0
 
-  constructor(replica: Replica, limits: () => HttpLimits, scheduler: FairScheduler) {
+  constructor(majority: Majority, limits: () => HttpLimits, scheduler: FairScheduler) {
     this.#scheduler = scheduler
-    this.#replica = replica
+    this.#majority = majority
     this.#quota = new Quota(
       () => limits().streamsPerClientMax,
       (client, most) =>
@@ -64,7 +69,7 @@ export class EventStreams {
   ): Readable {
     const giveBack = this.#quota.take(identity.name)
     const schedule = (task: () => void): void => this.#scheduler.run(client, 'begin', task)
-    const stream = new EventStream(open, schedule, this.#charge, needsMajority ? this.#replica : null)
+    const stream = new EventStream(open, schedule, this.#charge, needsMajority ? this.#majority : null)
     this.#open.add(stream)
     stream.once('close', () => {
       this.#open.delete(stream)
@@ -110,7 +115,7 @@ class EventStream extends Readable {
   readonly #schedule: (task: () => void) => void
   readonly #charge: (text: string) => number
   /** `null` if the events do not depend on a majority. */
-  readonly #replica: Replica | null
+  readonly #majority: Majority | null
   readonly #cleanups: readonly (() => void)[]
   /** True while the client can receive more events: from a call of `_read` until the next write. */
   #isWaiting = false
@@ -127,16 +132,16 @@ class EventStream extends Readable {
     open: (wake: () => void) => EventFeed,
     schedule: (task: () => void) => void,
     charge: (text: string) => number,
-    replica: Replica | null,
+    majority: Majority | null,
   ) {
     super({ highWaterMark: unreadMax })
     this.#schedule = schedule
     this.#charge = charge
-    this.#replica = replica
+    this.#majority = majority
     this.#feed = open(this.#wake)
     const heartbeats = setInterval(this.#beat, heartbeatMs)
-    const removals = (['primary', 'no-quorum'] as const).map((name) => replica?.on(name, this.#wake))
-    this.#cleanups = [() => clearInterval(heartbeats), ...removals.map((remove) => () => remove?.())]
+    const stopListening = majority?.onChange(this.#wake)
+    this.#cleanups = [() => clearInterval(heartbeats), () => stopListening?.()]
   }
 
   finish(): void {
@@ -157,7 +162,7 @@ class EventStream extends Readable {
   }
 
   readonly #beat = (): void => {
-    if (this.#isWaiting) this.#write((this.#replica?.status.primary && this.#feed.heartbeat?.()) || heartbeat)
+    if (this.#isWaiting) this.#write((this.#majority?.isPresent && this.#feed.heartbeat?.()) || heartbeat)
   }
 
   readonly #wake = (): void => {
@@ -192,7 +197,7 @@ class EventStream extends Readable {
 
   #next(): string | null {
     const hadMajority = this.#hasMajority
-    this.#hasMajority = this.#replica?.status.primary !== false
+    this.#hasMajority = this.#majority?.isPresent !== false
     if (this.#hasMajority) return this.#feed.next()
     return hadMajority ? eventText('no-quorum', {}) : ''
   }

@@ -238,7 +238,8 @@ async function open<M extends Machine>(
   const limits = (): HttpLimits => http.value
   await settings.addForReplica()
   status.problems.add(() => settings.findProblems(), { scope: 'node' })
-  const polls = new Polls(limits, () => replica.status.primary)
+  const hasMajority = (): boolean => majority.isPresent
+  const polls = new Polls(limits, hasMajority)
   const scheduler = new FairScheduler()
   const backlog = new Backlog(options.backlogBytesMax)
   const window = new CommandWindow(() => limits().deadlineMs)
@@ -254,7 +255,8 @@ async function open<M extends Machine>(
       },
     ),
   )
-  const streams = new EventStreams(replica, limits, scheduler)
+  status.hasMajority = hasMajority
+  const streams = new EventStreams(majority, limits, scheduler)
   await status.open(transport)
   const others = options.meetsOtherGroups ? keep(new OtherGroups(replica, group)) : null
   await others?.join(transport)
@@ -296,7 +298,7 @@ async function open<M extends Machine>(
   measure(service, polls, () => status.show({ prefixes: null }).problems)
   const services = keep(new Services(replica, host))
   const collectMetrics = (): Registry => Registry.merge([metrics, service.metrics, ...services.metrics])
-  const failures = new Failures(limitErrors(host.log), () => replica.status.primary, options.showsBugs)
+  const failures = new Failures(limitErrors(host.log), hasMajority, options.showsBugs)
   const dispatching = { ...shared, failures, polls, streams }
   const hasUsers = mounts.some(({ versions }) => versions.some(({ authenticate }) => authenticate))
   const admission = keep(new Admission(service, { insecure: options.insecure ?? false, hasUsers }))

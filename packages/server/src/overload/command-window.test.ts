@@ -30,7 +30,7 @@ class Group {
   submit(name: string, count: number, costMs: number, signal?: AbortSignal): void {
     for (let place = 0; place < count; place++) {
       const sender = createSender(name, signal)
-      Promise.resolve(this.window.enter(sender)).then(
+      Promise.resolve(this.window.enter(sender, 'add')).then(
         () => this.open.push({ sender, costMs }),
         ({ code, outcome }) => this.failures.push(`${code} ${outcome}`),
       )
@@ -48,8 +48,8 @@ class Group {
       if (next === undefined) break
       const { name } = next.sender.identity
       this.spentMs[name] = (this.spentMs[name] ?? 0) + next.costMs
-      this.window.measure(next.sender, next.costMs)
-      this.window.leave(next.sender)
+      this.window.measure(next.sender, 'add', next.costMs)
+      this.window.leave(next.sender, 'add')
     }
     return workMsMax
   }
@@ -116,10 +116,10 @@ test('in a stall, waiting commands fail as unapplied, so that their clients can 
   group.submit('ann', 5, 1)
   group.submit('bob', 1, 1)
   const stall = new QuorateError('DeadlineExceeded', 'No response', { outcome: 'unknown' })
-  group.window.leave(createSender('ann'), stall)
+  group.window.leave(createSender('ann'), 'add', stall)
   await turn()
   equal(group.failures, Array(2).fill('DeadlineExceeded unapplied'))
-  is(group.window.enter(createSender('ann')), null)
+  is(group.window.enter(createSender('ann'), 'add'), null)
 })
 
 test.run()

@@ -2,8 +2,8 @@
 // node submitted 500 commands of 25 ms each, no lease could be renewed for 12 s. Further commands wait here instead. Their
 // clients get equal shares of the applying time, by deficit round robin.
 //
-// A command's cost is known only afterwards, so it is estimated from the client's last ones. The estimate may be wrong.
-// So the number of open commands is limited, too, for the node and for each client.
+// A command's cost is known only afterwards, so it is estimated from the client's last commands of the same name. The
+// estimate may be wrong, because the cost also depends on the input. So the number of open commands is limited, too.
 
 import { QuorateError } from '@quorate/core'
 
@@ -21,6 +21,12 @@ const samplesMax = { rising: 4, falling: 16 }
 
 /** Number of commands that a quiet node or client may have open. Their cost is not known, and all nodes may do so concurrently. */
 const firstSize = 4
+
+/**
+ * Maximum numbers of open commands, however cheap they seem. If a client's command suddenly costs 25 ms, a renewal waits
+ * for 3.2 s, which the shortest default lease survives. Lower limits would cost throughput.
+ */
+const sizeMax = { flow: 128, node: 512 }
 
 /** The use of the window is measured once in this many milliseconds. */
 const periodMs = 1_000
@@ -45,6 +51,11 @@ class Slots {
   open = 0
   #size = firstSize
   #openMax = 0
+  readonly #sizeMax: number
+
+  constructor(sizeMax: number) {
+    this.#sizeMax = sizeMax
+  }
 
   get isFull(): boolean {
     return this.open >= this.#size
@@ -56,7 +67,7 @@ class Slots {
   }
 
   release(isWanted: boolean): void {
-    if (isWanted && this.isFull) this.#size += 1
+    if (isWanted && this.isFull && this.#size < this.#sizeMax) this.#size += 1
     this.open -= 1
   }
 
@@ -69,10 +80,16 @@ class Slots {
   }
 }
 
-/** A client that has commands, or had some in the last period. */
-interface Client extends Estimate {
-  readonly waiters: Set<Waiter>
+/** The commands of one client that have the same name. */
+interface Flow extends Estimate {
   readonly slots: Slots
+}
+
+/** A client that has commands, or had some in the last period. */
+interface Client {
+  readonly waiters: Map<Waiter, Flow>
+  /** By the name of the command. */
+  readonly flows: Map<string, Flow>
   /** Applying time that is left of its turn. It is negative after a command that took more. */
   creditMs: number
 }
@@ -82,9 +99,9 @@ export class CommandWindow {
   readonly #clients = new Map<string, Client>()
   /** The clients with waiting commands. The first is next. */
   readonly #line = new Set<Client>()
-  /** The cost of all clients' commands. It is the first estimate for a new client. */
+  /** The cost of all clients' commands. It is the first estimate for a new flow. */
   readonly #usual: Estimate = { costMs: costMsMin, samples: 0 }
-  readonly #slots = new Slots()
+  readonly #slots = new Slots(sizeMax.node)
   /** Estimated cost of the open commands. */
   #workMs = 0
   #periodEndMs = 0
@@ -102,16 +119,17 @@ export class CommandWindow {
    */
   async run<Result>(
     sender: Sender,
+    command: string,
     submit: (onApplied: (costMs: number) => void) => Promise<Result>,
   ): Promise<Result> {
-    const turn = this.enter(sender)
+    const turn = this.enter(sender, command)
     if (turn !== null) await turn
     try {
-      const result = await submit((costMs) => this.measure(sender, costMs))
-      this.leave(sender)
+      const result = await submit((costMs) => this.measure(sender, command, costMs))
+      this.leave(sender, command)
       return result
     } catch (error) {
-      this.leave(sender, error)
+      this.leave(sender, command, error)
       throw error
     }
   }
@@ -122,57 +140,61 @@ export class CommandWindow {
    * @returns `null` if there is room now. Otherwise a promise. It rejects with a `QuorateError` after the deadline, if the
    * group stalls, or if the sender closes. The command then has no place
    */
-  enter(sender: Sender): Promise<void> | null {
+  enter(sender: Sender, command: string): Promise<void> | null {
     this.#shrinkIfUnused()
-    const client = this.#findOrAdd(sender.identity.name)
-    if (this.#line.size === 0 && !client.slots.isFull && this.#hasRoomFor(client)) return this.#admit(client)
-    const turn = this.#wait(client, sender)
+    const { client, flow } = this.#findOrAdd(sender, command)
+    if (this.#line.size === 0 && !flow.slots.isFull && this.#hasRoomFor(flow)) return this.#admit(flow)
+    const turn = this.#wait(client, flow, sender)
     this.#admitWaiting()
     return turn
   }
 
   /** Notes how long a replica took to apply a command of this sender, in milliseconds. */
-  measure(sender: Sender, costMs: number): void {
+  measure(sender: Sender, command: string, costMs: number): void {
     addSample(this.#usual, costMs)
-    const client = this.#clients.get(sender.identity.name)
-    if (client === undefined) return
-    const correctionMs = client.slots.open * addSample(client, costMs)
+    const { client, flow } = this.#findOrAdd(sender, command)
+    const correctionMs = flow.slots.open * addSample(flow, costMs)
     this.#workMs += correctionMs
     client.creditMs -= correctionMs
   }
 
   /** @param error the reason if the command has failed */
-  leave(sender: Sender, error?: unknown): void {
-    const client = this.#clients.get(sender.identity.name) as Client
-    client.slots.release(client.waiters.size > 0)
+  leave(sender: Sender, command: string, error?: unknown): void {
+    const { client, flow } = this.#findOrAdd(sender, command)
+    flow.slots.release(client.waiters.size > 0)
     this.#slots.release(this.#line.size > 0)
-    this.#workMs = this.#slots.open === 0 ? 0 : this.#workMs - client.costMs
+    this.#workMs = this.#slots.open === 0 ? 0 : this.#workMs - flow.costMs
     // The waiting commands would fail one window after the other. Their clients can ask another node instead.
     if (
       error instanceof QuorateError &&
       ['DeadlineExceeded', 'NoQuorum', 'Closed', 'Stopped'].includes(error.code)
     ) {
       const failure = unsent(error.code, error.message)
-      for (const { waiters } of this.#line) for (const waiter of waiters) waiter(failure)
+      for (const { waiters } of this.#line) for (const waiter of waiters.keys()) waiter(failure)
     }
     this.#admitWaiting()
   }
 
-  #findOrAdd(name: string): Client {
-    let client = this.#clients.get(name)
+  #findOrAdd({ identity }: Sender, command: string): { readonly client: Client; readonly flow: Flow } {
+    let client = this.#clients.get(identity.name)
     if (client === undefined) {
-      client = { waiters: new Set(), slots: new Slots(), creditMs: 0, costMs: costMsMin, samples: 0 }
-      this.#clients.set(name, client)
+      client = { waiters: new Map(), flows: new Map(), creditMs: 0 }
+      this.#clients.set(identity.name, client)
     }
-    return client
+    let flow = client.flows.get(command)
+    if (flow === undefined) {
+      flow = { slots: new Slots(sizeMax.flow), costMs: costMsMin, samples: 0 }
+      client.flows.set(command, flow)
+    }
+    return { client, flow }
   }
 
-  #hasRoomFor(client: Client): boolean {
-    if (client.samples === 0 && client.slots.open === 0) client.costMs = this.#usual.costMs
-    return this.#slots.open === 0 || (!this.#slots.isFull && this.#workMs + client.costMs <= workMsMax)
+  #hasRoomFor(flow: Flow): boolean {
+    if (flow.samples === 0 && flow.slots.open === 0) flow.costMs = this.#usual.costMs
+    return this.#slots.open === 0 || (!this.#slots.isFull && this.#workMs + flow.costMs <= workMsMax)
   }
 
-  #wait(client: Client, sender: Sender): Promise<void> {
+  #wait(client: Client, flow: Flow, sender: Sender): Promise<void> {
     return new Promise((resolve, reject) => {
       const waiter: Waiter = (error) => {
         clearTimeout(timer)
@@ -187,7 +209,7 @@ export class CommandWindow {
       const timer = setTimeout(expire, this.#deadlineMs())
       const stopListening = sender.onClose(abort)
       if (client.waiters.size === 0) client.creditMs = turnMs
-      client.waiters.add(waiter)
+      client.waiters.set(waiter, flow)
       this.#line.add(client)
       if (sender.isClosed) abort()
     })
@@ -195,11 +217,11 @@ export class CommandWindow {
 
   #admitWaiting(): void {
     for (const client of this.#line) {
-      for (const waiter of client.waiters) {
-        if (client.creditMs <= 0 || client.slots.isFull) break
-        if (!this.#hasRoomFor(client)) return
-        client.creditMs -= client.costMs
-        this.#admit(client)
+      for (const [waiter, flow] of client.waiters) {
+        if (client.creditMs <= 0 || flow.slots.isFull) break
+        if (!this.#hasRoomFor(flow)) return
+        client.creditMs -= flow.costMs
+        this.#admit(flow)
         waiter()
       }
       // A client that waits only for its own commands keeps its place.
@@ -209,10 +231,10 @@ export class CommandWindow {
     }
   }
 
-  #admit(client: Client): null {
-    client.slots.take()
+  #admit(flow: Flow): null {
+    flow.slots.take()
     this.#slots.take()
-    this.#workMs += client.costMs
+    this.#workMs += flow.costMs
     return null
   }
 
@@ -222,8 +244,11 @@ export class CommandWindow {
     const isLongAgo = nowMs >= this.#periodEndMs + periodMs
     this.#periodEndMs = nowMs + periodMs
     this.#slots.endPeriod(isLongAgo)
-    for (const [name, { slots, waiters }] of this.#clients)
-      if (slots.endPeriod(isLongAgo) === 0 && waiters.size === 0) this.#clients.delete(name)
+    for (const [name, { flows, waiters }] of this.#clients) {
+      for (const [command, { slots }] of flows)
+        if (slots.endPeriod(isLongAgo) === 0 && waiters.size === 0) flows.delete(command)
+      if (flows.size === 0) this.#clients.delete(name)
+    }
   }
 }
 

@@ -35,7 +35,7 @@ export interface NodeHost {
   readonly identities: Identities
   readonly log: Log
   readonly scheduler: FairScheduler
-  readonly majority: { check(): void }
+  readonly majority: { readonly isPresent: boolean; check(): void }
   readonly load: { time<Result>(submit: () => Promise<Result>): Promise<Result> }
   readonly problems: { add(find: FindProblems, options: ProblemOptions): void }
   readonly timeline: { record(event: NewEvent): void }
@@ -113,6 +113,11 @@ export class ServiceNode<M extends Machine = Machine> {
     return this.#machine !== undefined && this.replica.version > this.#machine.version
   }
 
+  /** True while this node is part of a majority. Unlike `replica.status.primary`, it also turns false if Corosync hangs. */
+  get hasMajority(): boolean {
+    return this.#host.majority.isPresent
+  }
+
   /** State of this replica, which may be out of date. */
   get state(): StateOf<M> {
     return this.waits.state
@@ -167,6 +172,11 @@ export class ServiceNode<M extends Machine = Machine> {
         ((input: unknown) => this.submitCommand(name as string, input)),
     },
   ) as Commands<M>
+
+  /** Returns a name that is unique among the services of this node: `NAME`, or `PART.NAME` in a part. */
+  qualify(name: string): string {
+    return this.#prefix + name
+  }
 
   /** Like `submit`, with these options of `Replica.with`. In an operation, use `call.submit` instead. */
   submitCommand(

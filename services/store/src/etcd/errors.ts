@@ -1,9 +1,10 @@
 // The errors of etcd. Its clients recognize them by their messages and codes, so these are literal.
 
-import { QuorateError, Rejection, type Replica } from '@quorate/core'
+import { QuorateError, Rejection } from '@quorate/core'
 import { RequestError } from '@quorate/server'
 import { RpcError, type RpcMetadata } from '@quorate/server/internal'
 import type { RejectionCode } from '../machine/state.ts'
+import type { StoreNode } from '../server/key-value-store.ts'
 
 const errors = {
   emptyKey: ['invalidArgument', 'key is not provided'],
@@ -81,8 +82,9 @@ const requiresLeader = (metadata: RpcMetadata): boolean =>
  *
  * @throws {RpcError} `noLeader`
  */
-export function checkLeader(replica: Pick<Replica, 'status'>, metadata: RpcMetadata): void {
-  if (!requiresLeader(metadata)) return
-  const { primary, obstacle, members } = replica.status
-  if (!primary && (obstacle !== null || members.length === 0)) throw etcdError('noLeader')
+export function checkLeader(node: StoreNode, metadata: RpcMetadata): void {
+  if (!requiresLeader(metadata) || node.hasMajority) return
+  const { primary, obstacle, members } = node.replica.status
+  const isInRound = !primary && obstacle === null && members.length > 0
+  if (!isInRound) throw etcdError('noLeader')
 }

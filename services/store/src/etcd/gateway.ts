@@ -77,7 +77,7 @@ async function respond(
   request: FastifyRequest,
   reply: FastifyReply,
 ) {
-  checkLeader(node.replica, request.headers)
+  checkLeader(node, request.headers)
   const body = `${request.body ?? ''}`
   const { settings } = node.state
   if (body.length > 1.5 * settings.requestBytesMax) throw etcdError('requestTooLarge')

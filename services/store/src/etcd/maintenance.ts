@@ -80,10 +80,10 @@ export function maintenanceMethods({ store, header }: Etcd): Methods {
     Status: {
       role: 'reader',
       respond() {
-        const { state, replica } = node
-        const { primary, committed, applied, role } = replica.status
+        const { state, replica, hasMajority } = node
+        const { committed, applied, role } = replica.status
         const errors = [
-          ...(primary ? [] : [etcdError('noLeader').message]),
+          ...(hasMajority ? [] : [etcdError('noLeader').message]),
           ...(hasNoSpace(node) ? [`memberID:${node.nodeid} alarm:NOSPACE `] : []),
         ]
         return {
@@ -100,7 +100,7 @@ export function maintenanceMethods({ store, header }: Etcd): Methods {
             errors,
             isLearner: role !== 'voter',
           },
-          leader: primary ? chooseLeader(replica.status) : 0,
+          leader: hasMajority ? chooseLeader(replica.status) : 0,
         }
       },
     },

@@ -71,7 +71,7 @@ export async function serveEtcd(app: Routes, host: StoreHost): Promise<void> {
   rpc.served = {
     node,
     find(path, metadata) {
-      checkLeader(node.replica, metadata)
+      checkLeader(node, metadata)
       return methods.get(path) ?? rejectUnknown(path)
     },
     requestBytesMax: () => requestBytesMax() + overheadBytes,

@@ -30,9 +30,9 @@ let url: string
 /** The clients whose commands have passed a window. */
 const windowed: string[] = []
 const { run } = CommandWindow.prototype
-CommandWindow.prototype.run = function (this: CommandWindow, sender, submit) {
+CommandWindow.prototype.run = function (this: CommandWindow, sender, command, submit) {
   windowed.push(sender.identity.name)
-  return run.call(this, sender, submit) as never
+  return run.call(this, sender, command, submit) as never
 }
 
 /** Makes each method write if it can, and respond immediately. Each ignores the fields of the others. */

@@ -136,7 +136,7 @@ export const toAuditRule = ({ audit }: RpcRule, role: Role | null): AuditRule | 
 
 /** The gRPC interface of a service. */
 export interface RpcInterface {
-  readonly node: Pick<ServiceNode, 'submitCommand'>
+  readonly node: Pick<ServiceNode, 'qualify' | 'submitCommand'>
   /**
    * @param path such as `/etcdserverpb.KV/Put`
    * @throws {RpcError} there is no such method, or this node cannot serve a call with this metadata now
@@ -242,7 +242,7 @@ export class OpenCall implements RpcCall, Sender {
     // A call that has waited must be able to give up its place, also when its client has gone.
     const sender =
       this.#signal === null ? this : { identity: this.identity, isClosed: false, onClose: () => () => {} }
-    return this.#calls.options.window.run(sender, (onApplied) =>
+    return this.#calls.options.window.run(sender, node.qualify(name), (onApplied) =>
       node.submitCommand(name, input, { caller: callerOf(this.identity), onApplied }),
     )
   }

@@ -46,8 +46,8 @@ export function monitoringRoutes(app: Routes, node: ServiceNode, collectMetrics:
       ...allow(null),
     },
     () => {
-      const { primary, catchingUp, drainingUntil } = replica.status
-      if (!primary) throw new RequestError(503, 'not-ready', whyNot(replica.status)[1])
+      const { catchingUp, drainingUntil } = replica.status
+      if (!node.hasMajority) throw new RequestError(503, 'not-ready', whyNot(replica.status)[1])
       if (catchingUp !== null)
         throw new RequestError(503, 'not-ready', 'This node is still fetching missing entries')
       if (drainingUntil !== null) throw new RequestError(503, 'draining', 'This node is draining')

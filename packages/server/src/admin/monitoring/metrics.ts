@@ -12,13 +12,10 @@ import type { Link } from '../status/links.ts'
 import { notices } from '../status/warnings.ts'
 
 /** Measures the replica and its group. @param listProblems returns all present problems */
-export function measure(
-  { replica, metrics }: ServiceNode,
-  polls: Polls,
-  listProblems: () => readonly Problem[],
-): void {
+export function measure(node: ServiceNode, polls: Polls, listProblems: () => readonly Problem[]): void {
+  const { replica, metrics } = node
   addGauges(metrics, 'quorate_', {
-    primary: ['1 if this node is part of a majority', () => Number(replica.status.primary)],
+    primary: ['1 if this node is part of a majority', () => Number(node.hasMajority)],
     catching_up: [
       '1 while this node fetches missing entries',
       () => Number(replica.status.catchingUp !== null),

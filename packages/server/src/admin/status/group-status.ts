@@ -54,6 +54,8 @@ export class GroupStatus {
   name: string | null = null
   /** See `NodeReport.settings`; `null` until they are known. */
   settings: Report['settings'] = null
+  /** See `ServiceNode.hasMajority`. */
+  hasMajority = (): boolean => this.#replica.status.primary
   readonly #replica: Replica
   readonly #machine: Machine
   readonly #version: string | null
@@ -134,7 +136,7 @@ export class GroupStatus {
 
   /** Returns the current status. The keys of effects may contain names, so an identity with prefixes sees none. */
   show({ prefixes }: Pick<Identity, 'prefixes'>): Status {
-    const { self, group, nowMs, primary, voters, leader, leaseMs, failureDetectionMs } = this.#replica.status
+    const { self, group, nowMs, voters, leader, leaseMs, failureDetectionMs } = this.#replica.status
     const voting = [...voters.nodeids, ...(voters.next ?? [])]
     const names = new Map(this.#listNodes().map(({ nodeid, name }) => [nodeid, name]))
     const { view } = this.#reports
@@ -145,7 +147,7 @@ export class GroupStatus {
       services: parts === undefined ? [this.#machine.name] : Object.keys(parts),
       timeMs: Date.now(),
       clusterTimeMs: Math.round(nowMs),
-      quorum: primary,
+      quorum: this.hasMajority(),
       voters: {
         policy: voters.policy,
         nodeids: [...voters.nodeids],

@@ -29,7 +29,7 @@ export function explainOutage(status: ReplicaStatus): Finding {
     return {
       code: 'no-response',
       message: 'This replica is part of a majority, but gets no response from it',
-      hint: 'Wait: either a node has just died, which Corosync notices after its token timeout, or the group is overloaded',
+      hint: 'Wait: either a node has just died, which Corosync notices after its token timeout, or the group is overloaded. If this lasts, check whether Corosync hangs on this host',
     }
   if (members.length === 0)
     return {
