@@ -20,6 +20,7 @@ import {
   type WatchName,
   watchNames,
 } from './board.ts'
+import { checkDashboard } from './dashboard.ts'
 import type { Simulated, Workload } from './service.ts'
 
 const show = (value: unknown): string => inspect(value, { maxStringLength: 3, breakLength: 200 })
@@ -191,6 +192,7 @@ export function createBoardWorkload(): Workload & { follow(replica: Replica): vo
       'position-reader': reading(5, readPositions),
       'watch-reader': reading(2, readWatch),
       'live-reader': reading(2, readOwnWrites),
+      dashboard: { act: checkDashboard },
     },
 
     follow({ history }) {

@@ -14,6 +14,15 @@ export function createLedgerWorkload(): Workload & { task(key: string, signal: A
   let seen: SimulatedRun | undefined
   const running = new Map<string, AbortSignal>()
 
+  /** A watch must leave a node whose daemon hangs, although that node still sends heartbeats. */
+  function expectInWatches(count: number, { faults, isHarsh, cluster }: SimulatedRun): void {
+    const fault = faults.at(-1)
+    if (isHarsh || fault?.name !== 'daemon-pause') return
+    const check = (): void =>
+      assert.ok(fault.untilMs !== null || Math.min(copy.size, watchedCount) >= count, 'A watch stays stale')
+    setTimeout(check, Math.max(15_000, 3 * cluster.failureDetectionMs) + 6_000)
+  }
+
   async function act({ client, random, run }: Acting<Simulated>): Promise<void> {
     seen = run
     const { submit, query } = client.part('ledger')
@@ -28,6 +37,7 @@ export function createLedgerWorkload(): Workload & { task(key: string, signal: A
     const add = (name: 'add' | 'addPolitely') => async () => {
       const count = await claims.send((id) => submit[name](id))
       confirmed = Math.max(confirmed, count)
+      expectInWatches(count, run)
     }
     await random.pick<() => Promise<unknown>>([
       add('add'),
@@ -58,11 +68,25 @@ export function createLedgerWorkload(): Workload & { task(key: string, signal: A
     callers: {
       ann: { act },
       bob: { act, burst: 20 },
-      // Only its bursts cost much: 15 s on each replica.
+      // Only its bursts cost much: 15 s on each replica. They start with cheap commands, which must not mislead the node.
       cruncher: {
         burst: 150,
-        act: ({ client, run }) =>
-          client.part('ledger').submit.compute(run.faults.at(-1)?.name === 'burst' ? 100 : 0),
+        async act({ client, run }) {
+          const { compute, skip } = client.part('ledger').submit
+          if (run.faults.at(-1)?.name !== 'burst') return compute(0)
+          await Promise.all([skip(), skip()])
+          await compute(100)
+        },
+      },
+      laptop: {
+        async act({ client, run: { cluster } }) {
+          const { submit } = client.part('ledger')
+          const { current, root } = cluster.clock
+          await submit.give()
+          // This is longer than a command is valid, and than the group remembers it.
+          await cluster.clock.call(root, () => cluster.suspend(current, 72_000))
+          await submit.give()
+        },
       },
       'table-watcher': {
         async act({ client, signal }) {

@@ -25,6 +25,7 @@ const first = defineMachine({
     take: id,
     give: z.void(),
     refuse: z.void(),
+    skip: z.void(),
     compute: z.number(),
     startTask: id,
     open: z.void(),
@@ -45,6 +46,7 @@ const first = defineMachine({
     refuse(_state, _, ctx) {
       throw ctx.rejection('refused', 'This command never succeeds')
     },
+    skip() {},
     // The simulation counts this as CPU time.
     compute: (_state, ms) => void Atomics.wait(never, 0, 0, ms),
     startTask: (_state, key, ctx) => void ctx.start(key, 'task', key),
@@ -68,6 +70,7 @@ const commands = {
   add: 'client',
   give: 'client',
   refuse: 'client',
+  skip: 'client',
   compute: 'client',
   startTask: 'client',
   take: { role: 'client', retry: { on: 'empty', when: ({ tickets }: { tickets: number }) => tickets > 0 } },

@@ -99,6 +99,7 @@ const cases: {
     give: ({ ledger }) => ledger.give(),
     refuse: ({ ledger }) => ledger.refuse(),
     compute: ({ ledger }) => ledger.compute(1),
+    skip: ({ ledger }) => ledger.skip(),
     startTask: ({ ledger, name }) => ledger.startTask(name),
     open: ({ ledger }) => ledger.open(),
   },

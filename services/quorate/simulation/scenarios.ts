@@ -12,6 +12,7 @@ import {
   StoreClient,
 } from '@quorate/client'
 import { Nodes } from '@quorate/client/base'
+import { outageScenarios } from './outage-scenarios.ts'
 import { ownSessionScenarios } from './own-session-scenarios.ts'
 import { bothChannels, once, playScene, type Scene, type SceneOptions, scenario } from './scene.ts'
 import type { Simulated } from './service.ts'
@@ -66,9 +67,26 @@ async function holdAndWatch(scene: Scene) {
   return { lock, seen }
 }
 
+/** Holds a lock while another client sends 1,000 cheap commands and then costly ones. */
+async function holdThroughBurst(
+  scene: Scene,
+  sendCheap: (submit: Awaited<ReturnType<typeof openLedger>>) => Promise<unknown>,
+  { count, costMs }: { readonly count: number; readonly costMs: number },
+): Promise<void> {
+  const { signal } = await holdLock(scene)
+  const { urls, token } = await scene.addIdentity('bob', 'client')
+  const { submit } = connect<Simulated>(urls, { token }).part('ledger')
+  await submit.give()
+  await sleep(3_000)
+  await Promise.all(Array.from({ length: 1_000 }, () => sendCheap(submit)))
+  await Promise.all(Array.from({ length: count }, () => submit.compute(costMs)))
+  assert.equal(signal.aborted, false, 'The lock is lost')
+}
+
 export const scenarios: Readonly<Record<string, () => Promise<void>>> = {
   ...watchScenarios,
   ...ownSessionScenarios,
+  ...outageScenarios,
 
   'a command whose response is lost is applied once': scenario(bothChannels, async (scene) => {
     const submit = await openLedger(scene)
@@ -160,12 +178,16 @@ export const scenarios: Readonly<Record<string, () => Promise<void>>> = {
     },
   ),
 
-  'a client whose clock has stood still reads the cluster time again': scenario(once, async (scene) => {
-    const submit = await openLedger(scene)
-    await scene.cluster.clock.advance(100_000)
-    scene.process.leap(-100_000)
-    assert.deepEqual([await scene.attempt(() => submit.add('a')), scene.state.ledger.count], ['ok', 1])
-  }),
+  'a client whose clocks have both stood still reads the cluster time again': scenario(
+    once,
+    async (scene) => {
+      const submit = await openLedger(scene)
+      await scene.cluster.clock.advance(100_000)
+      scene.process.leap(-100_000)
+      scene.process.wallMs = () => scene.cluster.clock.wallMs() - 100_000
+      assert.deepEqual([await scene.attempt(() => submit.add('a')), scene.state.ledger.count], ['ok', 1])
+    },
+  ),
 
   'a command that may have been applied never gets a new number': scenario(once, async (scene) => {
     const submit = await openLedger(scene)
@@ -228,14 +250,17 @@ export const scenarios: Readonly<Record<string, () => Promise<void>>> = {
     },
   ),
 
-  'a call waits out a stall, while other calls take it from node to node': scenario(once, async (scene) => {
-    const nodes = new Nodes(scene.options.urls, scene.options)
-    void scene.cluster.stall(20_000)
-    // As the renewals of a session do.
-    setInterval(() => nodes.leave(nodes.current, 'no response'), 1_500)
-    const request = { method: 'POST', path: '/queries/admin/time', body: '', call: {} } as const
-    assert.equal((await nodes.ask(request, { movesOn: true })).status, 200)
-  }),
+  'a call waits out a stall, while other calls take it from node to node': scenario(
+    [{ failureDetectionMs: 20_000 }],
+    async (scene) => {
+      const nodes = new Nodes(scene.options.urls, scene.options)
+      void scene.cluster.stall()
+      // As the renewals of a session do.
+      setInterval(() => nodes.leave(nodes.current, 'no response'), 1_500)
+      const request = { method: 'POST', path: '/queries/admin/time', body: '', call: {} } as const
+      assert.equal((await nodes.ask(request, { movesOn: true })).status, 200)
+    },
+  ),
 
   'behind one address, a call waits out a stall, although the dead node causes errors of the balancer':
     scenario([{ way: 'balancer', failureDetectionMs: 23_400 }], async (scene) => {
@@ -480,6 +505,14 @@ export const scenarios: Readonly<Record<string, () => Promise<void>>> = {
       await burst
       assert.deepEqual([lock.signal.aborted, ends], [false, ['running']])
     },
+  ),
+
+  'many cheap commands make no room for costly ones of another name': scenario(once, (scene) =>
+    holdThroughBurst(scene, ({ give }) => give(), { count: 130, costMs: 100 }),
+  ),
+
+  'a lock survives if a cheap command turns costly': scenario(once, (scene) =>
+    holdThroughBurst(scene, ({ compute }) => compute(0), { count: 500, costMs: 25 }),
   ),
 
   "cheap commands get their share of the applying time, on a costly client's node and on others": scenario(

@@ -78,7 +78,79 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     scenario: 'behind one address, calls, a watch and a lock',
     changes: [
       { file: `${base}/nodes.ts`, text: 'attempt.flight?.channel.retire()', becomes: 'void attempt' },
-      { file: `${base}/event-stream.ts`, text: 'node.reconnect()' },
+      { file: `${base}/event-stream.ts`, text: 'channel?.retire()\n    //', becomes: '//' },
+    ],
+  },
+  'trusts-a-hung-daemon': {
+    fault: 'A node that hears nothing keeps its watches, and stays ready.',
+    scenario: 'a node whose daemon hangs',
+    changes: [
+      { file: 'packages/server/src/node/majority.ts', text: 'this.#silenceMs < limitMs', becomes: 'true' },
+    ],
+  },
+  'idleness-costs-the-majority': {
+    fault: 'An idle node does not confirm its majority.',
+    scenario: 'idleness, a pause',
+    changes: [
+      {
+        file: 'packages/server/src/node/majority.ts',
+        text: 'this.#silenceMs >= probeAfterMs',
+        becomes: 'false',
+      },
+    ],
+  },
+  'estimates-by-client': {
+    fault: "A client's cheap commands make room for its costly ones.",
+    scenario: 'many cheap commands',
+    changes: [
+      {
+        file: 'packages/server/src/overload/command-window.ts',
+        text: 'let flow = ',
+        becomes: "command = ''\n    let flow = ",
+      },
+    ],
+  },
+  'window-without-a-cap': {
+    fault: 'Any number of commands may be open while they seem cheap.',
+    scenario: 'a lock survives if a cheap',
+    changes: [
+      {
+        file: 'packages/server/src/overload/command-window.ts',
+        text: 'this.#size < this.#sizeMax',
+        becomes: 'true',
+      },
+    ],
+  },
+  'retires-the-new-connection': {
+    fault: 'A stream that times out retires the connection that has replaced its own.',
+    scenario: 'streams that time out',
+    changes: [
+      {
+        file: `${base}/event-stream.ts`,
+        text: 'channel?.retire()\n    //',
+        becomes: 'node.reconnect()\n    //',
+      },
+    ],
+  },
+  'lost-streams-end-watches': {
+    fault: 'A watch fails while its node still counts the streams of a lost connection.',
+    scenario: 'watches wait until',
+    changes: [{ file: `${base}/event-stream.ts`, text: 'hasStarted = true', becomes: 'hasStarted = false' }],
+  },
+  'overlooks-sleep': {
+    fault: 'After a sleep of its host, a client sends a command that has already expired.',
+    scenario: 'the first command after a sleep',
+    changes: [{ file: `${base}/exactly-once.ts`, text: 'return hasSlept ||', becomes: 'return' }],
+  },
+  'trusts-a-gateway': {
+    fault: "A gateway's error counts as the response of a node if it is JSON.",
+    scenario: 'no body makes',
+    changes: [
+      {
+        file: `${base}/http-channel.ts`,
+        text: 'isOwn: nodeid !== undefined',
+        becomes: "isOwn: nodeid !== undefined || type.includes('json')",
+      },
     ],
   },
   'any-node-ends-a-run': {
@@ -143,7 +215,7 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     changes: [
       {
         file: 'packages/server/src/overload/command-window.ts',
-        text: 'this.#line.size === 0 && !client.slots.isFull && this.#hasRoomFor(client)',
+        text: 'this.#line.size === 0 && !flow.slots.isFull && this.#hasRoomFor(flow)',
         becomes: 'true',
       },
     ],
@@ -154,7 +226,7 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     changes: [
       {
         file: 'packages/server/src/overload/command-window.ts',
-        text: 'client.creditMs -= client.costMs',
+        text: 'client.creditMs -= flow.costMs',
         becomes: 'client.creditMs = 0',
       },
     ],

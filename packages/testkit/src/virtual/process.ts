@@ -25,6 +25,8 @@ export class VirtualProcess implements Clock {
   readonly #releases: (() => unknown)[] = []
   /** Timers and events that wait while the process is paused. `null` while it runs. */
   #waiting: (() => void)[] | null = null
+  /** The events of the transport that wait while its daemon is paused. `null` while that runs. */
+  #unheard: (() => void)[] | null = null
   #leapsMs = 0
   #isDead = false
 
@@ -83,6 +85,17 @@ export class VirtualProcess implements Clock {
       for (const act of waiting.splice(random.below(Math.min(3, waiting.length)), 1)) this.deliver(act)
   }
 
+  /** Holds back all events of the transport, as a daemon that hangs does. The process itself continues. */
+  pauseTransport(): void {
+    this.#unheard ??= []
+  }
+
+  /** Delivers the events that `pauseTransport` has held back. */
+  continueTransport(): void {
+    for (const hear of this.#unheard ?? []) hear()
+    this.#unheard = null
+  }
+
   /** Stops the process, and releases its votes and memberships, as the operating system does. */
   kill(): void {
     this.#isDead = true
@@ -119,7 +132,11 @@ export class VirtualProcess implements Clock {
 
   async #join(transport: Transport, ...[group, listener]: Parameters<Transport['join']>): Promise<Channel> {
     const deliver = this.openQueue()
-    const channel = await transport.join(group, (event) => deliver(() => listener(event)))
+    const channel = await transport.join(group, (event) => {
+      const hear = (): void => deliver(() => listener(event))
+      if (this.#unheard === null) hear()
+      else this.#unheard.push(hear)
+    })
     this.#channels.add(channel)
     if (this.#isDead) this.#killed(channel)
     await this.#resume()

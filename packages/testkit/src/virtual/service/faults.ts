@@ -3,6 +3,7 @@
 import type { Service } from '@quorate/server'
 import type { Random } from '../../simulate/world/random.ts'
 import type { VirtualProcess } from '../process.ts'
+import { RunFailure } from './report.ts'
 import type { ServiceCluster } from './service-cluster.ts'
 
 interface FaultContext {
@@ -27,7 +28,7 @@ interface Fault {
 }
 
 /** Statuses with which proxies report their own trouble. Cloudflare uses 521. */
-const proxyStatuses = [404, 429, 500, 502, 503, 521]
+const proxyStatuses = [404, 409, 429, 500, 502, 503, 521]
 
 const onNode = (cause: (context: FaultContext) => unknown, ms: number): Fault => ({
   target: 'node',
@@ -53,6 +54,7 @@ export type ServiceFault =
   | 'pause'
   | 'power-loss'
   | 'partition'
+  | 'daemon-pause'
   | 'stall'
   | 'burst'
   | 'upgrade'
@@ -61,6 +63,7 @@ export type ServiceFault =
   | 'delay'
   | 'proxy-errors'
   | 'client-pause'
+  | 'long-client-pause'
 
 export const faults: Readonly<Record<ServiceFault, Fault>> = {
   /** SIGKILL for a node. */
@@ -70,6 +73,23 @@ export const faults: Readonly<Record<ServiceFault, Fault>> = {
   pause: onNode(({ cluster, nodeid }) => cluster.pause(nodeid), 10_000),
   'power-loss': onNode(({ cluster, nodeid }) => cluster.powerOff(nodeid), 10_000),
   partition: onNode(({ cluster, nodeid }) => cluster.isolate(nodeid), 30_000),
+  /** SIGSTOP for Corosync. Its node serves clients, and is never told that the others have excluded it. */
+  'daemon-pause': {
+    target: 'node',
+    async cause({ cluster, nodeid, random, last }) {
+      await cluster.pauseDaemon(nodeid)
+      if (random.oneIn(3)) return last(10_000)
+      const { deadlineMs } = cluster.service(nodeid).service.limits
+      // The node must notice it within the documented time. Its clients then get some seconds to leave.
+      const ms = Math.max(15_000, 3 * cluster.failureDetectionMs, deadlineMs) + 8_000
+      await cluster.clock.advance(ms)
+      if (await cluster.isReady(nodeid))
+        throw new RunFailure(
+          'A node that hears nothing is ready',
+          `The daemon of node ${nodeid} has hung for ${ms} ms`,
+        )
+    },
+  },
   /** As after the death of a host that does not run the service. */
   stall: {
     target: 'ring',
@@ -112,7 +132,7 @@ export const faults: Readonly<Record<ServiceFault, Fault>> = {
     async cause({ cluster, random, last }) {
       const { balancer, proxies } = cluster
       const failing = [balancer, random.pick(proxies)]
-      for (const proxy of failing) proxy.fail(random.pick(proxyStatuses))
+      for (const proxy of failing) proxy.fail(random.pick(proxyStatuses), random.pick(proxy.errorFormats))
       await last(2_000)
       for (const proxy of failing) proxy.failure = null
     },
@@ -124,6 +144,16 @@ export const faults: Readonly<Record<ServiceFault, Fault>> = {
       client.pause()
       await last(cluster.failureDetectionMs)
       client.continue(cluster.random)
+    },
+  },
+  /** The client's leases and deadlines expire, and its connections may be gone. So only harsh runs have this fault. */
+  'long-client-pause': {
+    target: 'client',
+    async cause({ cluster, client, random }) {
+      client.pause()
+      await cluster.clock.advance(15_000 + random.below(65_000))
+      if (random.oneIn(2)) cluster.loseConnections(client)
+      client.continue(random)
     },
   },
 }

@@ -184,10 +184,14 @@ function replaceClocks(): void {
     const passedNs = Number(readNs(now)) - seconds * 1e9 - ns
     return [Math.floor(passedNs / 1e9), passedNs % 1e9]
   })
-  replace([Date], 'now', ({ loop }) => loop.wallMs())
+  replace([Date], 'now', ({ loop }) => loop.current.wallMs())
   globalThis.Date = new Proxy(Date, {
     construct: (real, given, target) =>
-      Reflect.construct(real, world !== null && given.length === 0 ? [world.loop.wallMs()] : given, target),
+      Reflect.construct(
+        real,
+        world !== null && given.length === 0 ? [world.loop.current.wallMs()] : given,
+        target,
+      ),
   })
   Date.prototype.constructor = Date
   // Tests use this call to block like a computation.

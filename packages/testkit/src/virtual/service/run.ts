@@ -271,6 +271,7 @@ export class Run<S extends AnyService> implements SimulatedRun {
 
   #isPossible(name: ServiceFault): boolean {
     if (name === 'upgrade') return this.#service.machine.previous !== undefined
+    if (name === 'long-client-pause' && !this.isHarsh) return false
     if (name === 'burst') return this.#actors.some(({ caller }) => caller.burst)
     return faults[name].target !== 'client' || this.#actors.length > 0
   }

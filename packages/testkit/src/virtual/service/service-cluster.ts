@@ -1,5 +1,6 @@
 // A `VirtualCluster` whose nodes are whole servers, with clients in their own processes. All run unchanged code.
 
+import { get } from 'node:http'
 import { type Machine, MemoryNetwork } from '@quorate/core'
 import { type NodeOptions, type OpenNode, openNode, type Service } from '@quorate/server'
 import { pino } from 'pino'
@@ -129,7 +130,7 @@ export class ServiceCluster<M extends Machine = Machine> extends VirtualCluster<
     this.proxies = nodes.map((nodeid) => new ReverseProxy(tcp, 9080 + nodeid, [portOf(nodeid)]))
     this.balancer = new ReverseProxy(tcp, 9080, nodes.map(portOf))
     setInterval(() => {
-      const ready = [...this.services].filter(([, { replica }]) => replica.status.primary)
+      const ready = [...this.services].filter(([, { service }]) => service.hasMajority)
       this.balancer.healthy = ready.map(([nodeid]) => portOf(nodeid))
     }, healthCheckMs)
   }
@@ -171,6 +172,36 @@ export class ServiceCluster<M extends Machine = Machine> extends VirtualCluster<
     this.network.partition([[nodeid], nodes.filter((other) => other !== nodeid)])
   }
 
+  /** Lets the Corosync daemon of a node hang. The node serves clients, but hears nothing. Resolves when the others continue. */
+  pauseDaemon(nodeid: number): Promise<void> {
+    this.#processes.get(nodeid)?.pauseTransport()
+    return this.isolate(nodeid)
+  }
+
+  /** Returns whether `/readyz` of a node succeeds. The node must run. */
+  isReady(nodeid: number): Promise<boolean> {
+    return new Promise((resolve, reject) => {
+      get(`http://127.0.0.1:${portOf(nodeid)}/readyz`, { agent: false }, (response) =>
+        resolve(response.resume().statusCode === 200),
+      ).on('error', reject)
+    })
+  }
+
+  /** Loses all that is sent on the current connections of a process, as a firewall that has forgotten them. */
+  loseConnections(process: VirtualProcess): void {
+    for (const socket of this.listConnections(process))
+      for (const end of [socket, socket.peer]) if (end) end.isMuted = true
+  }
+
+  /** Suspends the host of a client. Its monotonic clock stands still, and its connections are lost. */
+  async suspend(process: VirtualProcess, ms: number): Promise<void> {
+    process.pause()
+    await this.clock.advance(ms)
+    this.loseConnections(process)
+    process.leap(-ms)
+    process.continue(this.random)
+  }
+
   /** Switches the host of a node off. Its connections fall silent. Resolves when Corosync has noticed it. */
   async powerOff(nodeid: number): Promise<void> {
     this.#tcp.deadPorts.add(portOf(nodeid))
@@ -196,6 +227,7 @@ export class ServiceCluster<M extends Machine = Machine> extends VirtualCluster<
   /** Also repairs the hosts and the proxies, and waits until all nodes are up to date. */
   override async repair(): Promise<void> {
     this.#tcp.deadPorts.clear()
+    for (const process of this.#processes.values()) process.continueTransport()
     for (const proxy of [this.balancer, ...this.proxies]) proxy.failure = null
     await super.repair()
     const isReady = ({ replica: { status } }: OpenNode<M>): boolean =>

@@ -29,6 +29,8 @@ export class VirtualSocket extends Duplex {
   peer: VirtualSocket | null = null
   /** True if all that this end sends is lost, as behind a firewall that has forgotten the connection. */
   isMuted = false
+  /** True once this end has received the response to a WebSocket's handshake. */
+  isWebSocket = false
   /** Nothing that this end sends arrives before this time. */
   arrivalMs = 0
   readonly #tcp: Tcp
@@ -124,6 +126,7 @@ export class VirtualSocket extends Duplex {
   #receive(bytes: Buffer): void {
     if (this.destroyed) return void this.abandon()
     this.bytesRead += bytes.length
+    this.isWebSocket ||= bytes.toString('latin1', 0, 12) === 'HTTP/1.1 101'
     this.#noteActivity()
     this.push(bytes)
   }
