@@ -151,6 +151,50 @@ test('locks survive a restart of all nodes', async () => {
   )
 })
 
+unlessSample(test)("a node whose daemon hangs is not ready, and ends its watches, also etcd's", async () => {
+  const node = cluster.node(1)
+  const setDeadline = (ms: number) =>
+    node.exec('corosync-cmapctl', ['-s', 'quorate.http.deadlineMs', 'str', `${ms}`])
+  const follow = (command: string, args: string[]) => {
+    const child = node.spawn(command, args, { stdio: ['ignore', 'pipe', 'inherit'] })
+    const followed = { child, output: '', [Symbol.dispose]: () => void child.kill() }
+    child.stdout?.on('data', (text) => {
+      followed.output += text
+    })
+    return followed
+  }
+  const put = async (value: string) =>
+    is((await ask(2, 'POST', '/commands/store/put', { key: 'k', value })).status, 200)
+  await put('before')
+  const urls = cluster.nodes.flatMap(({ address }) => ['--url', `http://${address}:8090`])
+  using own = follow(process.execPath, [...quorate, 'kv', 'watch', 'k', '--token', token, ...urls])
+  const request = [
+    '-H',
+    `authorization: ${token}`,
+    '--json',
+    JSON.stringify({ create_request: { key: btoa('k') } }),
+  ]
+  using etcd = follow('curl', ['-sN', ...request, 'http://127.0.0.1:8090/v3/watch'])
+  await waitUntil(() => own.output.includes('before') && etcd.output.includes('"created":true'))
+  // A node tolerates silence for at least this deadline.
+  await setDeadline(10_000)
+  const setting = { name: 'http.deadlineMs' }
+  await waitUntil(
+    async () => (await ask(1, 'POST', '/queries/admin/setting', setting)).body.result.value === 10_000,
+  )
+
+  await node.daemon.kill('SIGSTOP')
+  try {
+    await put('after')
+    await waitUntil(() => own.output.includes('after') && etcd.child.exitCode !== null)
+    equal([(await askOnce(1, 'GET', '/readyz')).status, (await ask(2, 'GET', '/readyz')).status], [503, 200])
+  } finally {
+    await node.daemon.kill('SIGCONT')
+  }
+  await untilReady(1, 2, 3)
+  await setDeadline(hangLimitMs)
+})
+
 unlessSample(test)('quorate lock run keeps its lock when the node that it talks to is killed', async () => {
   const script = 'echo runs; cat; exit 5'
   const options = ['--token', token, '--ttl', '30', '--grace', '1']
