@@ -75,8 +75,10 @@ const requestsMax = { perFault: 15, perSecond: 4 }
 const recoveryMs = 30_000
 
 /** The action of a caller that checks the cost of a dashboard each second. */
-export async function checkDashboard({ options, signal, run }: Acting<Simulated>): Promise<void> {
-  const dashboard = new Dashboard(run.cluster, options)
+export async function checkDashboard({ options, random, signal, run }: Acting<Simulated>): Promise<void> {
+  // With several URLs, all streams move together. Behind one address, each must notice a failure on its own.
+  const balanced = { ...options, urls: run.cluster.urls('balancer'), webSocket: true }
+  const dashboard = new Dashboard(run.cluster, random.oneIn(3) ? options : balanced)
   await dashboard.subscribe(values)
   for (let faultySeconds = 0; !signal.aborted; await sleep(1_000)) {
     const sinceMs = performance.now() - recoveryMs
