@@ -190,7 +190,7 @@ async function writeSimulation(): Promise<string> {
 
 test("the simulation of the testkit's README passes under node:test and vitest, and a failure can be replayed", async () => {
   const tests = await writeSimulation()
-  match(await shell('npm test'), /buy: .*succeeded: [1-9].*pass 3\n/s)
+  match(await shell('npm test'), /buy: .*succeeded: [1-9].*pass 4\n/s)
   const src = join(folder, 'src')
   writeFileSync(join(src, 'simulation.test.ts'), tests.replace("'node:test'", "'vitest'"))
   await shell(`npm install --prefer-offline --save-dev vitest@${vitestVersion}`)

@@ -5,9 +5,8 @@ import { dirname, join } from 'node:path'
 import { test } from 'uvu'
 import { changesOf, seededFaultNames } from '../../packages/core/seeded-faults/catalogue.ts'
 import { faultyText } from '../../packages/core/seeded-faults/faulty-copy.ts'
-import { seededFaults } from '../../services/quorate/simulation/seeded-faults.ts'
 import { root } from '../root.ts'
-import { applyChanges } from '../simulate/faulty-bundle.ts'
+import { allFaults, applyChanges } from '../simulate/faulty-bundle.ts'
 import { temporaryFolder } from '../temporary-folder.ts'
 import { run, tool } from '../tools.ts'
 
@@ -39,7 +38,7 @@ test('each seeded fault replaces a text that occurs once, and the result compile
 })
 
 test('each seeded fault of the services replaces a text that occurs once', () => {
-  for (const { changes } of Object.values(seededFaults))
+  for (const { changes } of Object.values(allFaults))
     for (const { file } of changes) applyChanges(file, changes)
 })
 

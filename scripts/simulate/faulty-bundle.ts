@@ -4,9 +4,12 @@ import { readFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { build, type Plugin } from 'esbuild'
+import { plantedBugs } from '../../services/quorate/simulation/planted-bugs.ts'
 import { type Change, seededFaults } from '../../services/quorate/simulation/seeded-faults.ts'
 import { root } from '../root.ts'
 import { temporaryFolder } from '../temporary-folder.ts'
+
+export const allFaults = { ...seededFaults, ...plantedBugs }
 
 const folder = temporaryFolder('simulation')
 
@@ -17,10 +20,10 @@ const folder = temporaryFolder('simulation')
  * @throws {Error} there is no such fault, or it no longer fits the sources
  */
 export async function bundleWithFault(entry: string, fault?: string): Promise<string> {
-  const changes = fault === undefined ? [] : seededFaults[fault]?.changes
+  const changes = fault === undefined ? [] : allFaults[fault]?.changes
   if (changes === undefined)
     throw new Error(
-      `There is no seeded fault '${fault}'. Choose one of: ${Object.keys(seededFaults).join(', ')}`,
+      `There is no seeded fault '${fault}'. Choose one of: ${Object.keys(allFaults).join(', ')}`,
     )
   const outfile = join(folder, `${fault ?? 'original'}.mjs`)
   const plugin: Plugin = {

@@ -1,9 +1,11 @@
 // The simulation of the services notices each of their seeded faults. scenarios.test.ts passes without the faults.
 
 import { spawnSync } from 'node:child_process'
+import { runSimulation } from '@quorate/testkit'
 import { test } from 'uvu'
 import { match } from 'uvu/assert'
 import { bundleWithFault } from '../../scripts/simulate/faulty-bundle.ts'
+import { plantedBugs } from '../../services/quorate/simulation/planted-bugs.ts'
 import { seededFaults } from '../../services/quorate/simulation/seeded-faults.ts'
 
 /** Any other error than a failed check or call only shows that the fault or the scenario is broken. */
@@ -22,6 +24,12 @@ for (const [name, { scenario }] of Object.entries(seededFaults))
       { encoding: 'utf8' },
     )
     match(stdout, /^(AssertionError|ServiceError|Error: Not within)/, stdout + stderr)
+  })
+
+for (const [name, { report }] of Object.entries(plantedBugs))
+  test(`random seeds notice ${name}`, async () => {
+    const file = await bundleWithFault('services/quorate/simulation/simulation.ts', name)
+    match(await runSimulation(file, { seeds: 100, shrinkMs: 0 }).then(() => 'All seeds pass', String), report)
   })
 
 test.run()

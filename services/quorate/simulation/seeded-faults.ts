@@ -9,7 +9,7 @@ export interface Change {
   readonly becomes?: string
 }
 
-interface SeededFault {
+export interface SeededFault {
   /** Behaviour with the fault. */
   readonly fault: string
   readonly changes: readonly Change[]

@@ -1,5 +1,6 @@
 // The three services of `quorate` beside two of a user's own, in two builds.
 
+import type { Replica } from '@quorate/core'
 import { jobService } from '@quorate/jobs'
 import { lockService } from '@quorate/locks'
 import { combineServices } from '@quorate/server'
@@ -7,6 +8,7 @@ import { storeService } from '@quorate/store'
 import type { SimulatedCaller, SimulatedRun } from '@quorate/testkit'
 import { board } from './board.ts'
 import { createLedgers } from './ledger.ts'
+import type { CallListener } from './operations.ts'
 
 export function createBuilds(task: Parameters<typeof createLedgers>[0]) {
   const { v1, v2 } = createLedgers(task)
@@ -23,6 +25,9 @@ export type Simulated = ReturnType<typeof createBuilds>['service']
 /** The callers of one service, and the checks of what they have seen. */
 export interface Workload {
   readonly callers: Readonly<Record<string, SimulatedCaller<Simulated>>>
+  /** Called in a node's process after each of its starts. */
+  follow?(replica: Replica): void
+  readonly served?: CallListener
   check(run: SimulatedRun, operator: Operator): Promise<void>
 }
 

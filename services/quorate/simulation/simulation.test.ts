@@ -2,15 +2,23 @@
 
 import { runSimulation } from '@quorate/testkit'
 import { test } from 'uvu'
-import { is, ok } from 'uvu/assert'
+import { equal, is, ok } from 'uvu/assert'
 import { isSample, unlessSample } from '../../../test/support/sample.ts'
 
 const file = new URL('simulation.ts', import.meta.url)
 
 test('the clients of all services keep their promises under simulated faults', async () => {
-  // Seed 4 plays only the locks, and no upgrade.
+  // Seed 4 plays the locks, and no upgrade.
   const { events } = await runSimulation(file, isSample ? { seed: 4 } : { seed: 1, seeds: 8 })
   ok(events['lock held'] && (isSample || events['run succeeded']), `${Object.keys(events)}`)
+})
+
+unlessSample(test)('the workloads play each operation, unless operations.ts gives a reason', async () => {
+  const { neverRan } = await runSimulation(new URL('complete.test-support.ts', import.meta.url))
+  equal(
+    neverRan?.filter((name) => name.startsWith('/')),
+    [],
+  )
 })
 
 // Sessions have random ids, which decide the order of their rows and timers.

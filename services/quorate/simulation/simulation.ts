@@ -2,29 +2,56 @@
 //
 //   npm run simulate:services -- --seeds 1000
 
-import { simulateService } from '@quorate/testkit'
+import { type SimulateServiceOptions, type SimulationResult, simulateService } from '@quorate/testkit'
+import { Random } from '@quorate/testkit/simulation'
+import { createAdminWorkload } from './admin-callers.ts'
 import { createBoardWorkload } from './board-callers.ts'
+import { createFreshnessWorkload } from './freshness-callers.ts'
 import { createJobWorkload } from './job-callers.ts'
 import { createLedgerWorkload } from './ledger-callers.ts'
 import { createLockWorkload } from './lock-callers.ts'
-import { createBuilds } from './service.ts'
+import { ServedCalls } from './operations.ts'
+import { createBuilds, type Simulated } from './service.ts'
 import { createStoreWorkload } from './store-callers.ts'
 
-export default function play({ seed }: { readonly seed: number }) {
+interface PlayOptions extends Pick<SimulateServiceOptions<Simulated>, 'seed' | 'faults' | 'durationMs'> {
+  /** True: the run has all workloads. Default: the seed chooses some. */
+  readonly isComplete?: boolean
+}
+
+export default async function play({
+  isComplete = false,
+  ...options
+}: PlayOptions): Promise<SimulationResult> {
+  const { seed } = options
+  const random = new Random(~seed >>> 0)
   const ledger = createLedgerWorkload()
   const board = createBoardWorkload()
-  // Most runs have one workload, which keeps them short. The faults then hit each of its callers more often.
-  const all = [ledger, createStoreWorkload(), createLockWorkload(), createJobWorkload(), board]
-  const workloads =
-    seed % 9 === 0 ? all : all.filter((_, place) => place === Math.floor(seed / 2) % all.length)
-  const { service } = createBuilds(ledger.task)
-  return simulateService(service, {
-    seed,
+  const store = createStoreWorkload(isComplete || random.oneIn(2))
+  // The admin's check comes first, because it resumes the nodes on which jobs must finish.
+  const all = [
+    createAdminWorkload(),
+    ledger,
+    store,
+    createFreshnessWorkload(),
+    createLockWorkload(),
+    createJobWorkload(),
+    board,
+  ]
+  // Each workload has its turn, and others join it at random. With few, a run is short, and the faults hit each caller often.
+  const workloads = all.filter((_, place) => isComplete || place === seed % all.length || random.oneIn(12))
+  using calls = new ServedCalls((...call) => {
+    for (const each of workloads) each.served?.(...call)
+  })
+  const result = await simulateService(createBuilds(ledger.task).service, {
+    ...options,
     // `addAndGive` has this bug on purpose.
     expectedErrors: [/a second command, 'give'/],
     // With a short history, slow readers must start over.
     ...(workloads[0] === board && seed % 3 > 0 && { node: { history: { entriesMax: 32 } } }),
-    onStart: ({ replica }) => workloads.includes(board) && board.follow(replica),
+    onStart({ replica }) {
+      for (const each of workloads) each.follow?.(replica)
+    },
     callers: Object.assign({}, ...workloads.map(({ callers }) => callers)),
     // A few seeds may call `open` only in the older version, which forbids it.
     neverSucceeds: ['ledger/refuse', 'ledger/addAndGive', 'ledger/open'],
@@ -38,4 +65,5 @@ export default function play({ seed }: { readonly seed: number }) {
       for (const each of workloads) await each.check(run, { urls: cluster.urls(), token: 'checker' })
     },
   })
+  return { ...result, neverRan: [...(result.neverRan ?? []), ...calls.listMissing()] }
 }

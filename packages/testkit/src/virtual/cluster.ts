@@ -34,7 +34,7 @@ interface Running<Service> {
 
 interface Node<Service> {
   readonly nodeid: number
-  readonly disk: MemoryDisk
+  disk: MemoryDisk
   /** `null` while no process runs. */
   running: Running<Service> | null
 }
@@ -120,6 +120,12 @@ export class VirtualCluster<
     node.running?.process.kill()
     node.running = null
     node.disk.crash()
+  }
+
+  /** Kills the process of a node, and gives the node an empty disk. */
+  loseDisk(nodeid: number): void {
+    this.kill(nodeid)
+    this.#node(nodeid).disk = new MemoryDisk()
   }
 
   /** Pauses the process of a node until `continue`, as SIGSTOP does. */

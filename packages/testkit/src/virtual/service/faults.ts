@@ -53,6 +53,10 @@ export type ServiceFault =
   | 'restart'
   | 'pause'
   | 'power-loss'
+  | 'slow-disk'
+  | 'lost-disk'
+  | 'drain'
+  | 'voters'
   | 'partition'
   | 'daemon-pause'
   | 'stall'
@@ -62,6 +66,7 @@ export type ServiceFault =
   | 'silence'
   | 'delay'
   | 'proxy-errors'
+  | 'proxy-losses'
   | 'client-pause'
   | 'long-client-pause'
 
@@ -69,6 +74,36 @@ export const faults: Readonly<Record<ServiceFault, Fault>> = {
   /** SIGKILL for a node. */
   crash: onNode(({ cluster, nodeid }) => cluster.kill(nodeid), 10_000),
   restart: onNode(({ cluster, nodeid }) => cluster.closeService(nodeid), 5_000),
+  'slow-disk': onNode(
+    ({ cluster, nodeid, random }) => cluster.diskDelaysMs.set(nodeid, random.pick([50, 500, 3_000])),
+    15_000,
+  ),
+  'lost-disk': onNode(({ cluster, nodeid }) => cluster.loseDisk(nodeid), 5_000),
+  /** An operator drains a node, and resumes it, whether or not its work has finished. That must abort nothing. */
+  drain: {
+    target: 'ring',
+    async cause({ cluster, nodeid, last }) {
+      const draining = cluster.callNode(nodeid, ({ replica }) =>
+        replica.drain().catch((error) => (error.code === 'Aborted' ? undefined : Promise.reject(error))),
+      )
+      await last(15_000)
+      await cluster.callNode(nodeid, ({ replica }) => replica.resume())
+      await draining
+    },
+  },
+  /** A voter becomes a standby, which still serves its clients, and then votes again. */
+  voters: {
+    target: 'ring',
+    async cause({ cluster, random, nodeid, last }) {
+      await cluster.callNode(random.pick(cluster.nodes), ({ replica }) =>
+        replica.changeVoters({ remove: [nodeid] }),
+      )
+      await last(10_000)
+      await cluster.callNode(random.pick(cluster.nodes), ({ replica }) =>
+        replica.changeVoters({ add: [nodeid] }),
+      )
+    },
+  },
   /** systemd's watchdog ends a longer pause. */
   pause: onNode(({ cluster, nodeid }) => cluster.pause(nodeid), 10_000),
   'power-loss': onNode(({ cluster, nodeid }) => cluster.powerOff(nodeid), 10_000),
@@ -127,6 +162,15 @@ export const faults: Readonly<Record<ServiceFault, Fault>> = {
     const end = random.pick([socket, socket.peer])
     if (end) end.arrivalMs = Math.max(end.arrivalMs, clock.monotonicMs() + random.below(20_000))
   }),
+  /** The balancer passes requests on, but responds with 502 instead of the node. */
+  'proxy-losses': {
+    target: 'all',
+    async cause({ cluster: { balancer }, last }) {
+      balancer.losesResponses = true
+      await last(2_000)
+      balancer.losesResponses = false
+    },
+  },
   'proxy-errors': {
     target: 'all',
     async cause({ cluster, random, last }) {

@@ -21,6 +21,8 @@ export class ReverseProxy {
   readonly errorFormats: readonly ErrorFormat[] = Object.keys(errorPages) as ErrorFormat[]
   /** While this is set, the proxy responds to each request with this status, and passes none on. */
   failure: number | null = null
+  /** While this is set, the proxy passes new requests on, but replaces their responses by an error. */
+  losesResponses = false
   /** The ports of the nodes that have passed their last health check. If there are none, it uses all. */
   healthy: readonly number[]
   readonly #tcp: Tcp
@@ -68,7 +70,8 @@ export class ReverseProxy {
     node
       .on('error', () => {})
       .on('close', () => (node.bytesRead === 0 ? respond(client, 502, this.#format) : client.end()))
-    node.on('data', (bytes) => client.write(bytes))
+    if (this.losesResponses) node.once('data', () => respond(client, 502, this.#format))
+    else node.on('data', (bytes) => client.write(bytes))
     node.write(request)
     return node
   }

@@ -35,6 +35,9 @@ interface Actor<S extends AnyService> {
   readonly acting: Acting<S>
 }
 
+/** Some callers are in another region. Their requests and responses have clearly different times. */
+const distancesMs = [0, 10, 40]
+
 /** Errors that a caller of the new version gets from the old one. */
 const oldVersionCodes = ['no-such-route', 'version-too-old', 'bad-request']
 
@@ -208,7 +211,7 @@ export class Run<S extends AnyService> implements SimulatedRun {
       signal: this.#end.signal,
       run: this,
     }
-    return { process: cluster.clock.spawn(), caller, acting }
+    return { process: cluster.spawnClient(random.pick(distancesMs)), caller, acting }
   }
 
   /** Returns a function that returns the first token until it expires, and then the second. */

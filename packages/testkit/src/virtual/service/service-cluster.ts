@@ -11,6 +11,7 @@ import { EventLoop } from './event-loop.ts'
 import { replaceGlobals, type World } from './globals.ts'
 import { ReverseProxy } from './proxy.ts'
 import { formatMoment } from './report.ts'
+import { delayWrites } from './slow-storage.ts'
 import { Tcp, type VirtualSocket } from './tcp.ts'
 
 export interface ServiceClusterOptions<M extends Machine = Machine> {
@@ -81,6 +82,8 @@ export class ServiceCluster<M extends Machine = Machine> extends VirtualCluster<
   readonly proxies: readonly ReverseProxy[]
   /** The events of the run, and the warnings of the nodes. Each line starts with its time in seconds. */
   readonly trace: string[] = []
+  /** Additional time that each write to a node's disk takes, in milliseconds. `repair` clears it. */
+  readonly diskDelaysMs: Map<number, number> = new Map()
   readonly #tcp: Tcp
   readonly #ring: Ring
   readonly #options: ServiceClusterOptions<M>
@@ -156,6 +159,18 @@ export class ServiceCluster<M extends Machine = Machine> extends VirtualCluster<
     return this.clock.call(this.#processes.get(nodeid) as VirtualProcess, () => work(node))
   }
 
+  /** Opens a further balancer without health checks, which no fault hits. @param port a free one, from 9090 on */
+  addBalancer(port: number): ReverseProxy {
+    return new ReverseProxy(this.#tcp, port, nodes.map(portOf))
+  }
+
+  /** Creates the process of a client. @param distanceMs additional time that its data takes in each direction */
+  spawnClient(distanceMs: number): VirtualProcess {
+    const process = this.clock.spawn()
+    this.#tcp.distancesMs.set(process, distanceMs)
+    return process
+  }
+
   /** Returns the connections that a process has opened. `clock.spawn` creates a process, and `clock.call` runs code in it. */
   listConnections(process: VirtualProcess = this.clock.root): VirtualSocket[] {
     return this.#tcp.listSockets(process).filter(({ localPort }) => localPort > 32_768)
@@ -229,6 +244,7 @@ export class ServiceCluster<M extends Machine = Machine> extends VirtualCluster<
     this.#tcp.deadPorts.clear()
     for (const process of this.#processes.values()) process.continueTransport()
     for (const proxy of [this.balancer, ...this.proxies]) proxy.failure = null
+    this.diskDelaysMs.clear()
     await super.repair()
     const isReady = ({ replica: { status } }: OpenNode<M>): boolean =>
       status.primary && status.catchingUp === null
@@ -253,6 +269,7 @@ export class ServiceCluster<M extends Machine = Machine> extends VirtualCluster<
     const node = await openNode(build as Service<M>, {
       ...this.#options.node,
       ...ports,
+      storage: delayWrites(ports.storage, () => this.diskDelaysMs.get(nodeid) ?? 0),
       group: 'simulated',
       voters: nodes,
       name: `node${nodeid}`,

@@ -51,9 +51,10 @@ export class VirtualSocket extends Duplex {
   send(arrive: (peer: VirtualSocket) => void): void {
     const { peer } = this
     if (peer === null || this.isMuted) return
-    const { loop, random } = this.#tcp
+    const { loop, random, distancesMs } = this.#tcp
     const nowMs = loop.monotonicMs()
-    this.arrivalMs = Math.max(this.arrivalMs + 0.001, nowMs + 0.2 + random.below(20) / 10)
+    const distanceMs = distancesMs.get(this.owner) ?? distancesMs.get(peer.owner) ?? 0
+    this.arrivalMs = Math.max(this.arrivalMs + 0.001, nowMs + distanceMs + 0.2 + random.below(20) / 10)
     loop.setTimer(this.arrivalMs - nowMs, () => peer.#deliver(() => arrive(peer)))
   }
 
@@ -189,6 +190,8 @@ export class Tcp implements Disposable {
   readonly sockets: Set<VirtualSocket> = new Set()
   /** Ports of dead hosts. A connection to one is neither accepted nor refused. */
   readonly deadPorts: Set<number> = new Set()
+  /** Additional time that data takes from and to a process. */
+  readonly distancesMs: WeakMap<VirtualProcess, number> = new WeakMap()
   /** The ends that have not reported their close. Those of a killed process never do. */
   readonly #unclosed = new Set<VirtualSocket & { parser?: { remove(): void; close(): void } | null }>()
   readonly #servers = new Map<number, VirtualServer>()

@@ -1,0 +1,80 @@
+// Seeded faults without a scenario. Random seeds must notice each, which shows that the workloads and their checks are sharp.
+
+import type { SeededFault } from './seeded-faults.ts'
+
+interface PlantedBug extends Omit<SeededFault, 'scenario'> {
+  /** Matches the failure that it causes. Any other failure would only show that the simulation is broken. */
+  readonly report: RegExp
+}
+
+const client = 'packages/client/src'
+const dispatch = 'packages/server/src/dispatch'
+
+export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
+  'query-skips-read': {
+    report: /confirmed|linearizable|misses/i,
+    fault: "A query returns its node's own state, without a linearizable read.",
+    changes: [
+      {
+        file: `${dispatch}/call.ts`,
+        text: 'this.node.read(timed)',
+        becomes: 'this.node.replica.status.primary ? timed(this.node.state) : this.node.read(timed)',
+      },
+    ],
+  },
+  'watch-skips-barrier': {
+    report: /A new watch has|has gone back|fits no state/,
+    fault: 'A watch opens without its read barrier.',
+    changes: [{ file: `${dispatch}/watches.ts`, text: 'await node.read(() => undefined)' }],
+  },
+  'watch-misses-deletions': {
+    report: /instead of|fits no state|catches up/,
+    fault: 'A resumed watch leaves out the rows that were deleted while it was away.',
+    changes: [
+      {
+        file: `${dispatch}/live-query.ts`,
+        text: "typeof change !== 'string'\n      changes.lastKey",
+        becomes:
+          "typeof change !== 'string'\n      if (isChange && this.#isOpening && change.after === undefined) continue\n      changes.lastKey",
+      },
+    ],
+  },
+  'watch-keeps-deleted-rows': {
+    report: /instead of|fits no state|catches up/,
+    fault: 'A watch that starts over does not report the rows that are gone.',
+    changes: [
+      {
+        file: `${client}/base/watches.ts`,
+        text: '...Array.from(keys, (key) => ({ key, after: undefined })), ',
+      },
+    ],
+  },
+  'store-watch-keeps-deleted-keys': {
+    report: /The watch has other keys/,
+    fault: 'After a compaction, the watch of the store does not report the keys that are gone.',
+    changes: [
+      { file: `${client}/store/watch.ts`, text: 'new Map(known)', becomes: 'new Map<string, KeyName>()' },
+    ],
+  },
+  'store-watch-repeats': {
+    report: /The watch repeats/,
+    fault: 'The watch of the store repeats changes after a reconnect.',
+    changes: [{ file: `${client}/store/watch.ts`, text: 'after = change.revision' }],
+  },
+  'handler-lease-from-response': {
+    report: /still runs after its lease/,
+    fault: 'A handler counts its lease from the response.',
+    changes: [{ file: `${client}/jobs/work.ts`, text: 'response.sentAtMs', becomes: 'performance.now()' }],
+  },
+  'proxy-error-is-unapplied': {
+    report: /false outcome 'unapplied'/,
+    fault: "A proxy's error counts as unapplied.",
+    changes: [
+      {
+        file: `${client}/base/errors.ts`,
+        text: "'unknown' || !isFromNode(response) ||",
+        becomes: "'unknown' ||",
+      },
+    ],
+  },
+}
