@@ -3,6 +3,7 @@
 
 import { strict as assert } from 'node:assert'
 import { connect } from '@quorate/client'
+import { createToken } from './board.ts'
 import { Dashboard } from './dashboard.ts'
 import { bothChannels, once, type Scene, scenario } from './scene.ts'
 import type { Simulated } from './service.ts'
@@ -97,6 +98,32 @@ export const outageScenarios: Readonly<Record<string, () => Promise<void>>> = {
       }
       assert.ok(dashboard.isLive)
       assert.ok(dashboard.requests < 400, `${dashboard.requests} requests`)
+    },
+  ),
+
+  'values that sync opens again wait for room, and do not each get a connection': scenario(
+    [{ node: { limits: { streamsPerClientMax: 50 } } }],
+    async (scene) => {
+      const { cluster } = scene
+      const client = connect<Simulated>(cluster.urls().slice(0, 1), { token: createToken('a') })
+      const { live, submit } = client.part('board')
+      const values = Array.from({ length: 33 }, (_, rank) => live.has({ from: 'none', below: '', rank }))
+      const stops = await scene.act(() => values.map((value) => value.subscribe(() => {})))
+      await cluster.clock.advance(1_000)
+      cluster.loseConnections(scene.process)
+      await scene.act(() => submit.edit([]))
+      void scene.attempt(() => client.sync())
+      // Room appears for one value at a time.
+      for (const stop of stops.slice(0, 15)) {
+        await cluster.clock.advance(2_000)
+        assert.deepEqual(
+          values.flatMap((value) => value.getSnapshot().error?.code ?? []),
+          [],
+        )
+        await scene.act(stop)
+      }
+      const { length } = cluster.listConnections(scene.process)
+      assert.ok(length <= 4, `${length} connections`)
     },
   ),
 

@@ -116,8 +116,8 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     changes: [
       {
         file: 'packages/server/src/overload/command-window.ts',
-        text: 'this.#size < this.#sizeMax',
-        becomes: 'true',
+        text: '{ client: 128, node: 512 }',
+        becomes: '{ client: 1e9, node: 1e9 }',
       },
     ],
   },
@@ -215,7 +215,7 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     changes: [
       {
         file: 'packages/server/src/overload/command-window.ts',
-        text: 'this.#line.size === 0 && !flow.slots.isFull && this.#hasRoomFor(flow)',
+        text: 'this.#line.size === 0 && !isAtLimit(client, flow) && this.#hasRoomFor(flow)',
         becomes: 'true',
       },
     ],

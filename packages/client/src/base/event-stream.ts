@@ -22,7 +22,10 @@ export interface ServiceEvent {
 }
 
 /** `untilMs` applies to the start. Once there was a stream, a caller must not fail because a node restarts or dies. */
-export type FollowOptions = Pick<Policy, 'signal' | 'untilMs' | 'movesOn'>
+export interface FollowOptions extends Pick<Policy, 'signal' | 'untilMs' | 'movesOn'> {
+  /** True if this stream continues an earlier one. It then waits for room from its first attempt on. */
+  readonly hasStarted?: boolean
+}
 
 /** Another node may have room for the stream, or the entries after its position. */
 const localRejections = ['too-many-streams', 'too-old']
@@ -40,6 +43,12 @@ const retryMs = { first: 200, most: 1_000 }
 const roomRetryMs = 2_000
 
 /**
+ * Behind a balancer, only a new connection can reach a node with room. But the old one stays open for the streams that it
+ * carries. So a waiting stream asks for a new connection only once in this many milliseconds.
+ */
+const roomMoveMs = 30_000
+
+/**
  * Yields events until the signal fires. Each stream starts with the event `open`.
  *
  * @param next creates the request for each attempt to open a stream
@@ -53,7 +62,8 @@ export async function* follow(
 ): AsyncGenerator<ServiceEvent> {
   const { signal } = options
   let policy: Policy = options
-  let hasStarted = false
+  let { hasStarted = false } = options
+  let movedAtMs = Number.NEGATIVE_INFINITY
   const waitsForRoom = (rejection: FinalResponse): boolean =>
     hasStarted && failureOf(rejection)?.code === 'too-many-streams'
   for (let pauseMs = retryMs.first; ; ) {
@@ -69,7 +79,10 @@ export async function* follow(
     if (waitsForRoom(response)) {
       yield { event: 'missed', data: {}, id: undefined, node }
       await pause(roomRetryMs - (performance.now() % roomRetryMs), { signal })
-      channel?.retire()
+      if (performance.now() - movedAtMs >= roomMoveMs) {
+        movedAtMs = performance.now()
+        channel?.retire()
+      }
       policy = { ...policy, after: node }
       continue
     }

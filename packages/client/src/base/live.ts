@@ -186,7 +186,13 @@ class LiveValue implements Live<unknown> {
       if (requests++ > 0) markLost()
       return { ...request, call: { ...request.call, position } }
     }
-    const options = { signal, position: this.#position, untilMs: Number.POSITIVE_INFINITY, movesOn: true }
+    const options = {
+      signal,
+      position: this.#position,
+      hasStarted: this.#position !== undefined,
+      untilMs: Number.POSITIVE_INFINITY,
+      movesOn: true,
+    }
     try {
       for await (const batch of readBatches(this.#source, next, options)) {
         throwIfAborted(signal)

@@ -24,7 +24,7 @@ export async function* watchKeys(
 ): AsyncGenerator<KeyChange> {
   /** The keys that exist, as far as the caller knows. */
   const known = new Map<string, KeyName>()
-  const retry: { signal: AbortSignal | undefined; untilMs?: number } = { signal }
+  const retry: { signal: AbortSignal | undefined; untilMs?: number; hasStarted?: boolean } = { signal }
 
   async function* startOver(): AsyncGenerator<KeyChange> {
     const gone = new Map(known)
@@ -41,6 +41,7 @@ export async function* watchKeys(
     // A value has only whole transactions, so the next stream can start exactly after its last change.
     for await (const { value } of calls.stream('changes', () => ({ prefix, after }), retry))
       for (const change of value ?? []) {
+        retry.hasStarted = true
         after = change.revision
         yield change
       }

@@ -122,4 +122,19 @@ test('in a stall, waiting commands fail as unapplied, so that their clients can 
   is(group.window.enter(createSender('ann'), 'add'), null)
 })
 
+test('a client has at most 128 open commands, however many names they have', async () => {
+  const window = new CommandWindow(() => 600_000)
+  let open = 0
+  let openMax = 0
+  const submit = async (): Promise<void> => {
+    openMax = Math.max(openMax, ++open)
+    await turn()
+    open -= 1
+  }
+  await Promise.all(
+    Array.from({ length: 8_000 }, (_, place) => window.run(createSender('ann'), `name-${place % 4}`, submit)),
+  )
+  ok(openMax <= 128, `${openMax}`)
+})
+
 test.run()

@@ -26,7 +26,7 @@ const firstSize = 4
  * Maximum numbers of open commands, however cheap they seem. If a client's command suddenly costs 25 ms, a renewal waits
  * for 3.2 s, which the shortest default lease survives. Lower limits would cost throughput.
  */
-const sizeMax = { flow: 128, node: 512 }
+const sizeMax = { client: 128, node: 512 }
 
 /** The use of the window is measured once in this many milliseconds. */
 const periodMs = 1_000
@@ -94,6 +94,13 @@ interface Client {
   creditMs: number
 }
 
+/** Returns whether a command must wait for other commands of its own client. */
+function isAtLimit({ flows }: Client, flow: Flow): boolean {
+  let open = 0
+  for (const { slots } of flows.values()) open += slots.open
+  return flow.slots.isFull || open >= sizeMax.client
+}
+
 export class CommandWindow {
   readonly #deadlineMs: () => number
   readonly #clients = new Map<string, Client>()
@@ -143,7 +150,7 @@ export class CommandWindow {
   enter(sender: Sender, command: string): Promise<void> | null {
     this.#shrinkIfUnused()
     const { client, flow } = this.#findOrAdd(sender, command)
-    if (this.#line.size === 0 && !flow.slots.isFull && this.#hasRoomFor(flow)) return this.#admit(flow)
+    if (this.#line.size === 0 && !isAtLimit(client, flow) && this.#hasRoomFor(flow)) return this.#admit(flow)
     const turn = this.#wait(client, flow, sender)
     this.#admitWaiting()
     return turn
@@ -183,7 +190,7 @@ export class CommandWindow {
     }
     let flow = client.flows.get(command)
     if (flow === undefined) {
-      flow = { slots: new Slots(sizeMax.flow), costMs: costMsMin, samples: 0 }
+      flow = { slots: new Slots(sizeMax.client), costMs: costMsMin, samples: 0 }
       client.flows.set(command, flow)
     }
     return { client, flow }
@@ -218,7 +225,7 @@ export class CommandWindow {
   #admitWaiting(): void {
     for (const client of this.#line) {
       for (const [waiter, flow] of client.waiters) {
-        if (client.creditMs <= 0 || flow.slots.isFull) break
+        if (client.creditMs <= 0 || isAtLimit(client, flow)) break
         if (!this.#hasRoomFor(flow)) return
         client.creditMs -= flow.costMs
         this.#admit(flow)
