@@ -41,6 +41,15 @@ export function createFreshnessWorkload(): Workload {
     ),
   ]
 
+  async function write({ client }: Acting<Simulated>): Promise<void> {
+    const [count, { revision }] = await Promise.all([
+      client.part('ledger').submit.add(`fresh-${++lastId}`),
+      client.part('store').submit.put({ key: 'fresh', value: 'x' }),
+    ])
+    confirmed.count = Math.max(confirmed.count, count)
+    confirmed.revision = Math.max(confirmed.revision, revision)
+  }
+
   /** A client stays with the node that has last responded. So each action has a new one, which asks a random node first. */
   const reader: SimulatedCaller<Simulated> = {
     async act(acting) {
@@ -50,6 +59,9 @@ export function createFreshnessWorkload(): Workload {
         run: { cluster },
       } = acting
       await using client = connect<Simulated>(cluster.urls('direct', random.pick(cluster.nodes)), options)
+      // The next command is confirmed while this client is already connected, so the reads follow it closely.
+      await client.admin.query.time()
+      await write(acting)
       await Promise.all(reads.map((read) => read(client, acting)))
     },
   }
@@ -65,12 +77,6 @@ export function createFreshnessWorkload(): Workload {
 
   return {
     callers: {
-      'fresh-writer': {
-        async act({ client }) {
-          confirmed.count = await client.part('ledger').submit.add(`fresh-${++lastId}`)
-          confirmed.revision = (await client.part('store').submit.put({ key: 'fresh', value: 'x' })).revision
-        },
-      },
       'fresh-reader': reader,
       impatient: {
         burst: 10,

@@ -17,6 +17,8 @@ export class VirtualProcess implements Clock {
   readonly nodeid: number
   /** As in `Clock`. Only the process of a simulated service has it. */
   readonly stopwatchMs?: () => number
+  /** All events of the transport arrive this late, in milliseconds. */
+  lagMs = 0
   readonly #clock: ClusterClock
   readonly #rate: number
   readonly #killed: (channel: Channel) => void
@@ -111,12 +113,13 @@ export class VirtualProcess implements Clock {
   }
 
   /** Returns a function that delivers events as `deliver` does, but always in order. */
-  openQueue(): (event: () => void) => void {
+  openQueue(): (event: () => void, delayMs?: number) => void {
     const events: (() => void)[] = []
     const runOldest = (): void => events.shift()?.()
-    return (event) => {
+    return (event, delayMs = 0) => {
       events.push(event)
-      this.deliver(runOldest)
+      if (delayMs === 0) this.deliver(runOldest)
+      else this.setTimer(delayMs, runOldest)
     }
   }
 
@@ -133,7 +136,7 @@ export class VirtualProcess implements Clock {
   async #join(transport: Transport, ...[group, listener]: Parameters<Transport['join']>): Promise<Channel> {
     const deliver = this.openQueue()
     const channel = await transport.join(group, (event) => {
-      const hear = (): void => deliver(() => listener(event))
+      const hear = (): void => deliver(() => listener(event), this.lagMs)
       if (this.#unheard === null) hear()
       else this.#unheard.push(hear)
     })

@@ -22,6 +22,10 @@ const first = defineMachine({
   timers: {
     expire: ({ seats }, seat: string) => seats.delete(seat),
     remind: () => breakIn('timers'),
+    daily(_state, day: number, ctx) {
+      if (day === 7) breakIn('the seventh day')
+      else ctx.schedule('daily', { afterMs: 86_400_000 }, 'daily', day + 1)
+    },
     unused() {},
   },
   effects: { mail: { done: () => breakIn('effects') }, unused: { done() {} } },
@@ -35,6 +39,7 @@ const first = defineMachine({
         'expire',
         seat,
       )
+      ctx.schedule('daily', { afterMs: 86_400_000 }, 'daily', 1)
       ctx.schedule('reminder', { cron: '* * * * * *' }, 'remind')
     },
     buy(state, seat, ctx) {
@@ -60,7 +65,10 @@ const v1 = defineService({
   perform: {
     async mail() {
       breakIn('perform')
-      throw new Error('The mail server is down, which is no bug')
+      const cause = await Promise.resolve('a cause')
+        .then(breakIn)
+        .catch((error) => error)
+      throw new Error('The mail server is down, which is no bug', { cause })
     },
   },
   setup(node) {

@@ -12,14 +12,14 @@ const callerMs = 100
 
 const programmingErrors = [TypeError, ReferenceError, RangeError, SyntaxError, AssertionError]
 
-/** A handler may throw to fail its attempt. So only these errors count as its bugs. */
-function isProgrammingError(error: unknown): boolean {
+/** A handler may throw to fail its attempt. So only these errors count as its bugs, also as the cause of another. */
+function isProgrammingError(error: unknown, causesLeft = 8): boolean {
   if (error instanceof QuorateError)
     return ['BadOption', 'InvalidInput', 'Unserializable'].includes(error.code)
   // `fetch` reports a network failure as a TypeError.
-  return (
-    programmingErrors.some((kind) => error instanceof kind) && (error as Error).message !== 'fetch failed'
-  )
+  if (!(error instanceof Error) || error.message === 'fetch failed') return false
+  if (programmingErrors.some((kind) => error instanceof kind)) return true
+  return causesLeft > 0 && isProgrammingError(error.cause, causesLeft - 1)
 }
 
 export class Bugs {

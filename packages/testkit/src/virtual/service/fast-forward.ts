@@ -2,7 +2,8 @@
 //
 // An idle node has work each second, so living through that time would take too long. Instead, all clocks leap together to
 // the next timer. A timer that repeats must not use up the budget before a distant one is reached. So each timer is waited
-// for only a few times. After that, it merely fires once in each leap.
+// for only a few times at first, and then merely fires once in each leap.
+// The rest of the budget goes to these timers.
 
 import type { Replica } from '@quorate/core'
 import type { ServiceCluster } from './service-cluster.ts'
@@ -10,8 +11,8 @@ import type { ServiceCluster } from './service-cluster.ts'
 /** Budget of events. It costs about a second of CPU time. */
 const stepsMax = 20_000
 
-/** How often a timer or an effect with the same key is waited for. */
-const waitsMax = 3
+/** How often a timer or an effect with the same key is waited for: at first, and in all. */
+const waitsMax = { first: 3, all: 32 }
 
 /** Timers that are due later than this never fire. */
 const horizonMs = 400 * 86_400_000
@@ -36,15 +37,21 @@ export async function fastForward(cluster: ServiceCluster): Promise<boolean> {
     for (let ms = 0; ms < msMax && clock.steps < lastStep && holds(); ms += settleMs)
       await clock.advance(settleMs)
   }
+  let lastKey = ''
   while (clock.steps < lastStep) {
     await advanceWhile(() => [...replica.effects()].some(({ nodeid }) => nodeid !== null), effectMs)
-    const next = listDue(replica).find(({ key, dueMs }) => dueMs < lastMs && (waits.get(key) ?? 0) < waitsMax)
+    const due = listDue(replica).filter(({ dueMs }) => dueMs < lastMs)
+    const findBelow = (most: number) => due.find(({ key }) => (waits.get(key) ?? 0) < most)
+    const next = findBelow(waitsMax.first) ?? findBelow(waitsMax.all)
     if (next === undefined) return true
-    waits.set(next.key, (waits.get(next.key) ?? 0) + 1)
-    const gapMs = next.dueMs - clock.wallMs()
-    if (gapMs > watchedMs) clock.leap(gapMs - settleMs / 2)
+    const { key, dueMs } = next
+    waits.set(key, (waits.get(key) ?? 0) + 1)
+    const gapMs = dueMs - clock.wallMs()
+    const mayBePostponed = key === lastKey && gapMs <= watchedMs
+    lastKey = key
+    if (gapMs > settleMs && !mayBePostponed) clock.leap(gapMs - settleMs / 2)
     await clock.advance(settleMs)
-    await advanceWhile(() => clock.wallMs() <= next.dueMs, watchedMs)
+    await advanceWhile(() => clock.wallMs() <= dueMs, watchedMs)
   }
   return false
 }

@@ -42,7 +42,7 @@ const distancesMs = [0, 10, 40]
 const oldVersionCodes = ['no-such-route', 'version-too-old', 'bad-request']
 
 /** A node logs the bugs behind these errors. That has already failed the run, unless the test expects them. */
-const bugCodes = ['reducer-failed', 'query-failed', 'authenticate-failed', 'bad-result', 'internal']
+const bugCodes = ['reducer-failed', 'query-failed', 'authenticate-failed', 'bad-result', 'second-command']
 
 export class Run<S extends AnyService> implements SimulatedRun {
   readonly cluster: ServiceCluster
@@ -258,7 +258,7 @@ export class Run<S extends AnyService> implements SimulatedRun {
   #failCall(name: string, error: ServiceError): void {
     const { code, outcome, message } = error
     this.#note(`${name} fails with ${code} (${outcome}): ${message}`)
-    if (!this.isHarsh && !bugCodes.includes(code))
+    if (!this.isHarsh && !bugCodes.includes(code) && !message.includes(' responded: internal, '))
       throw new RunFailure(
         `A call has failed with ${code}, although a majority was reachable`,
         inspect(error),

@@ -19,6 +19,8 @@ export interface ServiceClusterOptions<M extends Machine = Machine> {
   readonly seed?: number
   /** How long the ring stalls when a host dies, in milliseconds. The TTL of leases follows it. Default: 2,500. */
   readonly failureDetectionMs?: number
+  /** This node hears the ring a little late, so its state is often behind confirmed commands. Default: none. */
+  readonly laggingNode?: number | undefined
   /** Options of each node. Unless `insecure` is set, clients need a token. */
   readonly node?: Pick<NodeOptions, 'insecure' | 'limits' | 'bounds' | 'history'>
   /** Called in a node's process after each of its starts. */
@@ -36,6 +38,9 @@ const portOf = (nodeid: number): number => 8080 + nodeid
 
 /** Time of one rotation of Corosync's token, in milliseconds. */
 const rotationMs = 1
+
+/** Delay of the `laggingNode`, in milliseconds. */
+const lagMs = 60
 
 /** Interval of the balancer's health checks, in milliseconds. */
 const healthCheckMs = 2_000
@@ -260,6 +265,7 @@ export class ServiceCluster<M extends Machine = Machine> extends VirtualCluster<
   async #open(ports: VirtualPorts, process: VirtualProcess): Promise<OpenNode<M>> {
     const { nodeid } = process
     this.#processes.set(nodeid, process)
+    if (nodeid === this.#options.laggingNode) process.lagMs = lagMs
     const write = (line: string): void => {
       const { level, msg, err } = JSON.parse(line)
       this.note(`node ${nodeid}: ${err?.stack ?? msg}`)

@@ -38,6 +38,8 @@ for (const place of [
   'authenticate',
   'setup',
   'whileLeading',
+  'the seventh day',
+  'a cause',
 ])
   test(`a TypeError in ${place} fails the run, with its place in the source`, async () => {
     match(await play(place), new RegExp(`TypeError: a bug in ${place}\n.*broken-services.test-support`))

@@ -38,15 +38,18 @@ export async function simulateService<S extends AnyService>(
   const { seed, node } = options
   const plan = findGivenPlan() ?? createPlan(service, options)
   const observer = new Observer(service.machine, options as SimulateServiceOptions<AnyService>)
+  const random = new Random(seed)
   const clusterOptions: ServiceClusterOptions = {
     seed,
-    failureDetectionMs: new Random(seed).pick(failureDetectionsMs),
+    failureDetectionMs: random.pick(failureDetectionsMs),
+    laggingNode: random.oneIn(2) ? 1 + random.below(3) : undefined,
     ...(node && { node }),
     onStart(started, nodeid, build) {
       options.onStart?.(started, nodeid, build)
       observer.follow(started, build)
     },
-    onError: (message, stack) => observer.bugs.report(message, stack),
+    onError: (message, stack) =>
+      observer.bugs.report(`A node has logged an error that expectedErrors does not list: ${message}`, stack),
   }
   /** `undefined` until the nodes have started. */
   let run: Run<S> | undefined
