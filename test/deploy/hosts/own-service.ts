@@ -33,7 +33,8 @@ test('no other user can read the settings, and `doctor` finds each secret that i
   const paths = [...settings, ...added, '/etc/corosync/authkey', '/var/lib/notes/storage']
   await host(1).run(`chmod o+r ${paths.join(' ')}`)
   const report = await untilOutput(1, 'quorate doctor', /^warning +secrets /m)
-  await host(1).run(`${/"(chmod .*?)"/.exec(report)?.[1]}`)
+  // The check of Corosync's key has its own advice, which comes first.
+  for (const [, advice = ''] of report.matchAll(/"(chmod .*?)"/g)) await host(1).run(advice)
   is(await host(1).run(`find ${paths.join(' ')} -maxdepth 0 -perm /o=r; rm ${added.join(' ')}`), '')
 })
 
