@@ -71,9 +71,9 @@ export function createLedgerWorkload(): Workload & { task(key: string, signal: A
       // Only its bursts cost much: 15 s on each replica. They start with cheap commands, which must not mislead the node.
       cruncher: {
         burst: 150,
-        async act({ client, run }) {
+        async act({ client, random, run }) {
           const { compute, skip } = client.part('ledger').submit
-          if (run.faults.at(-1)?.name !== 'burst') return compute(0)
+          if (run.faults.at(-1)?.name !== 'burst') return random.oneIn(2) ? compute(0) : skip()
           await Promise.all([skip(), skip()])
           await compute(100)
         },

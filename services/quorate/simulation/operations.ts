@@ -7,7 +7,7 @@ const needsPage = "Only the CLI and the web page use it, through the operator's 
 const needsEtcd =
   'An import makes all history count as compacted. test/etcd/move.long.test.ts plays it with a real etcd'
 
-export const notPlayed: Readonly<Record<string, string>> = {
+const notPlayed: Readonly<Record<string, string>> = {
   '/commands/admin/enableTls': needsTls,
   '/commands/admin/disableTls': needsTls,
   '/commands/admin/issueCertificate': needsTls,
