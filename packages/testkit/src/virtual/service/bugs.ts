@@ -47,9 +47,10 @@ export class Bugs {
   }
 
   /** Call this at the end of a run. */
-  checkProblems({ service }: OpenNode<Machine>): void {
-    for (const { code, message } of service.status.problems)
-      if (code === 'check-failed') this.report('A function given to addProblems has thrown an error', message)
+  checkProblems({ timeline }: OpenNode<Machine>): void {
+    for (const { facts, message } of timeline.since(0))
+      if (facts['code'] === 'check-failed')
+        this.report('A function given to addProblems has thrown an error', message)
   }
 
   /** Fails the run, unless the test expects the error. */
