@@ -68,13 +68,13 @@ const operatorActions: readonly Action<LockClient>[] = [
     await client.part('locks').query.audit({})
   },
   async (_, { client }) => {
-    // A real pause could outlast a harsh run, and block all other callers.
+    // A real pause could remain after a harsh run, and block all other callers.
     await client.part('locks').submit.pause({ paused: false })
     assert.equal(await client.part('locks').query.isPaused(), false)
   },
 ]
 
-/** Callers that share locks and elect a leader, with the session that `LockClient` keeps by itself. */
+/** Callers that share locks and elect a leader, with the session that `LockClient` keeps automatically. */
 function createSharers(): Workload {
   /** The weight of each holder, by lock. A lock has room for 2. */
   const weights = { pool: new Map<Lock, number>(), file: new Map<Lock, number>() }

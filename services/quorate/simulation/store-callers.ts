@@ -87,7 +87,7 @@ class Registers {
   }
 }
 
-/** What the nodes have applied. */
+/** The states that the nodes have reached. */
 class Truth {
   /** The keys at each revision with which an entry has ended. */
   readonly keysAt = new Map<number, StoreState['keys']>()

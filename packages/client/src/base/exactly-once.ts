@@ -33,7 +33,7 @@ const readingMs = 60_000
 /** A reading is also dropped if the host has slept for this long, or if its clock was set. In milliseconds. */
 const sleepMsMax = 1_000
 
-/** Returns a value that grows by the time for which the host sleeps, because `performance.now()` stands still then. */
+/** Returns a value that grows by the time for which the host sleeps, because `performance.now()` stops then. */
 const readSleepMs = (): number => Date.now() - performance.now()
 
 const timeRequest: Request = { method: 'POST', path: '/queries/admin/time', body: '', call: {} }

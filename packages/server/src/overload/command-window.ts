@@ -94,7 +94,7 @@ interface Client {
   creditMs: number
 }
 
-/** Returns whether a command must wait for other commands of its own client. */
+/** Returns whether a command must wait for other commands of the same client. */
 function isAtLimit({ flows }: Client, flow: Flow): boolean {
   let open = 0
   for (const { slots } of flows.values()) open += slots.open

@@ -49,7 +49,7 @@ export interface NodeDrainOptions {
   readonly signal?: AbortSignal | undefined
 }
 
-/** What a mode provides once it serves clients. */
+/** A node in either mode, once it serves clients. */
 export interface Running<M extends Machine> {
   readonly urls: readonly string[]
   node(): OpenNode<M>

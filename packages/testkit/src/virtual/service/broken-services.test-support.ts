@@ -89,7 +89,7 @@ const v2 = defineService({
   }),
 })
 
-/** It ignores failures, as a careless test does. The simulation must notice the bugs by itself. */
+/** It ignores failures, as a careless test does. The simulation must notice the bugs automatically. */
 const createCaller = (token: string): SimulatedCaller<typeof v1> => ({
   token,
   async act({ client, random }) {

@@ -1,4 +1,4 @@
-// What the user of `simulateService` writes, and what the callers receive.
+// The options of `simulateService`, and the context that its callers receive.
 
 import type { ClientOptions, Connection, TypedService } from '@quorate/client'
 import type { StateOf } from '@quorate/core'

@@ -1,7 +1,7 @@
 // The plan of a run: its callers, its faults and its length. After a failure, `shrink` looks for a smaller plan that fails in
 // the same way. Each caller and each fault draws its own random numbers, so the remaining ones do much the same as before.
 //
-// The user's function keeps variables of its own for each run, such as a model of the state. So a smaller plan must be
+// The user's function keeps its own variables for each run, such as a model of the state. So a smaller plan must be
 // played by calling that function again. It passes only the seed on to `simulateService`, and the plan takes a global
 // variable. That also reaches a bundle with its own copy of this package.
 

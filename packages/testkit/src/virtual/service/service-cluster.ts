@@ -213,7 +213,7 @@ export class ServiceCluster<M extends Machine = Machine> extends VirtualCluster<
       for (const end of [socket, socket.peer]) if (end) end.isMuted = true
   }
 
-  /** Suspends the host of a client. Its monotonic clock stands still, and its connections are lost. */
+  /** Suspends the host of a client. Its monotonic clock stops, and its connections are lost. */
   async suspend(process: VirtualProcess, ms: number): Promise<void> {
     process.pause()
     await this.clock.advance(ms)
