@@ -67,12 +67,14 @@ test('fragments may split a character, and have control frames between them', as
 
 test('a frame may arrive byte by byte', async () => {
   using ends = await connect()
-  for (const head of [[1], [126, 0, 1], [127, 0, 0, 0, 0, 0, 0, 0, 1]]) {
-    for (const byte of [0x81, ...head, 0x78]) {
+  const heads = { 1: [1], 256: [126, 1, 0], 65536: [127, 0, 0, 0, 0, 0, 1, 0, 0] }
+  for (const [length, head] of Object.entries(heads)) {
+    for (const byte of [0x89, 2, 0x61, 0x62, 0x81, ...head, 0x78]) {
       ends.socket.write(Uint8Array.of(byte))
       await nextTurn().then(nextTurn)
     }
-    is(await ends.next(), 'x')
+    ends.socket.write('x'.repeat(Number(length) - 1))
+    is(await ends.next(), 'x'.repeat(Number(length)))
   }
 })
 
@@ -82,8 +84,81 @@ test('the last message arrives before a close frame, whose reason is reported', 
   ends.peer.close(1001, 'the node stops')
   is(await ends.next(), 'last')
   match(await ends.closed, 'the node stops')
-  await once(ends.peer, 'close')
+  is((await once(ends.peer, 'close'))[0], 1001)
 })
+
+test('the client announces that it closes', async () => {
+  using ends = await connect()
+  ends.client.close()
+  is((await once(ends.peer, 'close'))[0], 1000)
+})
+
+/** Frames in hexadecimal, and the code with which the client must close. */
+const lastFrames: Record<string, readonly [frames: string, code: number]> = {
+  'a close frame': ['88 02 03e8', 1000],
+  'an empty close frame': ['88 00', 1000],
+  ...Object.fromEntries(
+    ['c1', 'a1', '91', 'c9'].map((first) => [`the reserved bit of ${first}`, [`${first} 00`, 1002]]),
+  ),
+  ...Object.fromEntries([...'34567bcdef'].map((opcode) => [`the opcode ${opcode}`, [`8${opcode} 00`, 1002]])),
+  'a masked frame': ['81 81 00000000 78', 1002],
+  'a lone continuation': ['80 01 78', 1002],
+  'a message within another': ['01 00 81 01 78', 1002],
+  'a fragmented ping': ['09 00', 1002],
+  'a long ping': [`89 7e 007e ${'00'.repeat(126)}`, 1002],
+  'a short length in two bytes': ['81 7e 0001 78', 1002],
+  'a short length in eight bytes': ['81 7f 0000000000000001 78', 1002],
+  'half of a close code': ['88 01 03', 1002],
+  ...Object.fromEntries(
+    [999, 1004, 1005, 1006, 1015, 2999, 5000].map((code) => [
+      `the close code ${code}`,
+      [`88 02 ${code.toString(16).padStart(4, '0')}`, 1002],
+    ]),
+  ),
+  'a binary message': ['82 01 78', 1003],
+  'a message that is not UTF-8': ['81 01 ff', 1007],
+  'a message that ends within a character': ['01 01 c3 80 00', 1007],
+  'a close reason that is not UTF-8': ['88 03 03e8 ff', 1007],
+  'the head of a frame of 1 TiB': ['81 7f 0000010000000000', 1009],
+  'a length with the highest bit': ['81 7f 8000000000000001 78', 1009],
+  'fragments that are too long together': ['01 01 78 80 7f 0000000006400000', 1009],
+}
+
+for (const [name, [frames, code]] of Object.entries(lastFrames))
+  test(`after ${name}, the client closes with ${code}, and delivers nothing`, async () => {
+    using ends = await connect()
+    const peerClosed = once(ends.peer, 'close')
+    ends.socket.write(Buffer.from(`${frames} 81 01 78`.replaceAll(' ', ''), 'hex'))
+    is(await Promise.race([ends.next(), ends.closed.then(() => null)]), null)
+    is((await peerClosed)[0], code)
+  })
+
+test('a client that cannot send keeps only the last pong', async () => {
+  using ends = await connect()
+  const pongs: string[] = []
+  ends.peer.on('pong', (data) => pongs.push(`${data}`)).pause()
+  ends.client.send('x'.repeat(16 * 2 ** 20))
+  for (const data of ['1', '2', '3']) ends.peer.ping(data)
+  ends.peer.send('pinged')
+  await ends.next()
+  ends.peer.resume()
+  await waitUntil(() => pongs.includes('3'), 'the last pong arrives')
+  equal(pongs, ['3'])
+})
+
+for (const header of [
+  'Upgrade: h2c',
+  'Sec-WebSocket-Extensions: permessage-deflate',
+  'Sec-WebSocket-Protocol: chat',
+])
+  test(`an upgrade with ${header} is rejected`, async () => {
+    const server = createServer()
+    new WebSocketServer({ server })
+      .on('headers', (headers) => headers.push(header))
+      .on('connection', (peer) => peer.send('hello'))
+    using ends = await open(server)
+    match(await Promise.race([ends.closed, ends.next()]), `${header.split(':')[0]}`)
+  })
 
 test('a connection that breaks within a frame is reported', async () => {
   using ends = await connect()
