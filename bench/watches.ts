@@ -55,9 +55,12 @@ export const bench: Bench = {
     await write()
     const alone: number[] = []
     const watched = { 1000: [] as Trial[], 10000: [] as Trial[] }
+    const changeCpuMs = { watch: [] as number[], live: [] as number[] }
     for (let trial = 1; trial <= trials; trial++) {
       progress(`Trial ${trial} of ${trials} ...`)
       alone.push((await measure('leave')).perSecond)
+      changeCpuMs.watch.push(await watcher.call('changeWatched'))
+      changeCpuMs.live.push(await watcher.call('changeLive'))
       watched[1000].push(await measure('watchTeams'))
       watched[10000].push(await measure('watchPersons'))
     }
@@ -71,7 +74,11 @@ export const bench: Bench = {
       ]
     })
     return {
-      rows: [...rows, figure('commands_alone_per_s', alone, '/s', 'higher')],
+      rows: [
+        ...rows,
+        figure('commands_alone_per_s', alone, '/s', 'higher'),
+        ratio('live_cpu_vs_watch', changeCpuMs.live, changeCpuMs.watch),
+      ],
       versions: { trials: `${trials}` },
     }
   },

@@ -1,6 +1,7 @@
 // The callers or the watchers of the benchmark `watches`. Its arguments are a node's URL, and the number of teams.
 
 import { randomInt } from 'node:crypto'
+import { EventEmitter, once } from 'node:events'
 import { connect } from '@quorate/client'
 import { inParallel, measureCalls } from '../support/callers.ts'
 import { quantile } from '../support/figures.ts'
@@ -40,7 +41,30 @@ function forEach(count: number, act: (number: number) => Promise<unknown>): Prom
   return inParallel(16, async () => next < count && act(next++).then(() => true))
 }
 
+/** Returns the CPU time in milliseconds that this process spends to change one row, and to see that change. */
+async function measureChange(nextChange: () => Promise<unknown>): Promise<number> {
+  const changes = 50
+  await nextChange()
+  const before = process.cpuUsage()
+  for (let count = 0; count < changes; count++)
+    await Promise.all([nextChange(), caller.submit.set({ key: '1/0/0', sentMs: nowMs() })])
+  const { user, system } = process.cpuUsage(before)
+  return (user + system) / 1000 / changes
+}
+
 await serveCommands({
+  /** Follows the rows of all teams whose number starts with 1, which are 22,200. */
+  async changeWatched() {
+    await using client = open()
+    const lists = client.watch.rows('1')
+    return await measureChange(() => lists.next())
+  },
+  async changeLive() {
+    await using client = open()
+    const live = new EventEmitter()
+    client.live.rows('1').subscribe(() => live.emit('change'))
+    return await measureChange(() => once(live, 'change'))
+  },
   fill: () => forEach(teams, (team) => caller.submit.addTeam(team)),
   write(callers, milliseconds, perSecond) {
     const key = (): string => `${randomInt(teams)}/${randomInt(personsPerTeam)}/${randomInt(rowsPerPerson)}`

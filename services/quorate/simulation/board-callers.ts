@@ -16,6 +16,7 @@ import {
   pickOrg,
   pickWatch,
   type Random,
+  toComparable,
   type Watched,
   type WatchName,
   watchNames,
@@ -166,7 +167,7 @@ export function createBoardWorkload(): Workload & { follow(replica: Replica): vo
         const { value, isLive, error } = live.getSnapshot()
         assert.ok(error === undefined || run.isHarsh, error)
         if (!isLive) return
-        reader.value = value
+        reader.value = toComparable(value)
         reader.checkSince(0, reader.orgs)
       }),
     }
@@ -231,7 +232,7 @@ export async function checkWakeUps(cluster: ServiceCluster, commands: number): P
   })
   const isStale = ({ watched, live }: (typeof all)[number]): boolean => {
     const { board } = cluster.service(nodeid).replica.state as { board: BoardState }
-    return !isDeepStrictEqual(live.getSnapshot().value, evaluate(watched, board, org))
+    return !isDeepStrictEqual(toComparable(live.getSnapshot().value), evaluate(watched, board, org))
   }
   for (let done = 0; done < commands; done++) {
     // A stream that has resumed must know what it has read, too.

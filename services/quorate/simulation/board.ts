@@ -160,3 +160,7 @@ export function pickEdits(random: Random): z.infer<typeof edit>[] {
     return { kind, key, org, rank: random.below(ranks), length: 1 }
   })
 }
+
+/** Turns the rows of a live value into a `Map`, as `evaluate` returns it. Other values stay as they are. */
+export const toComparable = (value: unknown): unknown =>
+  typeof Object(value).get === 'function' ? new Map(value as ReadonlyMap<string, unknown>) : value

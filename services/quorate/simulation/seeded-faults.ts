@@ -347,7 +347,7 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
   'keeps-rows-after-start-over': {
     fault: 'A live value keeps its old rows when its watch starts over.',
     scenario: 'a watch follows a refreshed',
-    changes: [{ file: `${base}/live.ts`, text: 'batch.isWhole ? [] : old', becomes: 'old' }],
+    changes: [{ file: `${base}/live.ts`, text: 'if (batch.isWhole) for', becomes: 'if (false) for' }],
   },
   'syncs-with-earlier-request': {
     fault: 'A request that was sent before the call of `sync` counts for it.',

@@ -2,7 +2,7 @@
 
 import { strict as assert } from 'node:assert'
 import { type Change, type ClientOptions, connect, type LiveSnapshot } from '@quorate/client'
-import { createToken, type WatchName } from './board.ts'
+import { createToken, toComparable, type WatchName } from './board.ts'
 import { checkWakeUps } from './board-callers.ts'
 import { bothChannels, once, type Scene, scenario } from './scene.ts'
 import type { Simulated } from './service.ts'
@@ -41,7 +41,7 @@ export const watchScenarios: Readonly<Record<string, () => Promise<void>>> = {
     )
     const read = () =>
       all
-        .map(({ live }) => live.getSnapshot().value)
+        .map(({ live }) => toComparable(live.getSnapshot().value))
         .map((each) => (each instanceof Map ? [...each.keys()] : each))
     assert.deepEqual(read(), [['a/1'], ['a/1'], 1])
     await scene.cluster.clock.advance(4_000)

@@ -5,6 +5,7 @@ import { checkSignalOption, type SignalOptions, throwIfAborted } from './abort.t
 import { ServiceError } from './errors.ts'
 import type { Nodes } from './nodes.ts'
 import type { Request } from './request.ts'
+import { SortedRows } from './sorted-rows.ts'
 import type { Codec } from './values.ts'
 import { type Batch, type Change, hasRows, readBatches } from './watches.ts'
 
@@ -249,13 +250,14 @@ function applyBatch(before: unknown, batch: Batch, codec: Codec): unknown {
     if (last === undefined) return before
     return last.name === 'item' ? last.data : reuse(before, last.data)
   }
-  const old: ReadonlyMap<string, unknown> = before instanceof Map ? before : new Map()
-  const rows = new Map(batch.isWhole ? [] : old)
-  for (const { key, after } of batch.items.map(({ data }) => data as Change))
-    if (after === undefined) rows.delete(key)
-    else rows.set(key, reuse(old.get(key), after))
-  const isSame = rows.size === old.size && [...rows].every(([key, row]) => Object.is(row, old.get(key)))
-  return isSame ? old : new Map([...rows].sort(byKey))
+  const rows = before instanceof SortedRows ? before : SortedRows.empty
+  const changes = new Map<string, unknown>()
+  if (batch.isWhole) for (const key of rows.keys()) changes.set(key, undefined)
+  for (const { key, after } of batch.items.map(({ data }) => data as Change)) {
+    const old = rows.get(key)
+    changes.set(key, old === undefined || after === undefined ? after : reuse(old, after))
+  }
+  return rows.with(changes)
 }
 
 const byKey = ([a]: readonly [string, unknown], [b]: readonly [string, unknown]): number => (a < b ? -1 : 1)
