@@ -57,26 +57,26 @@ export class NodeClock {
 }
 
 export class Timers {
-  /** In the order in which they are due. */
+  /** The timer that is due first is at the end, because most timers are set and taken there. */
   readonly #timers: { readonly dueMs: number; readonly fire: () => void }[] = []
 
   /** Time at which the first timer is due; `Infinity` if there is none. */
   get nextMs(): number {
-    return this.#timers[0]?.dueMs ?? Number.POSITIVE_INFINITY
+    return this.#timers.at(-1)?.dueMs ?? Number.POSITIVE_INFINITY
   }
 
   set(dueMs: number, fire: () => void): CancelTimer {
     const timer = { dueMs, fire }
-    const place = this.#timers.findLastIndex((other) => other.dueMs <= dueMs) + 1
+    const place = this.#timers.findLastIndex((other) => other.dueMs > dueMs) + 1
     this.#timers.splice(place, 0, timer)
     return () => {
-      const now = this.#timers.indexOf(timer)
+      const now = this.#timers.lastIndexOf(timer)
       if (now >= 0) this.#timers.splice(now, 1)
     }
   }
 
   /** Removes the timer that is due first, and returns its callback. */
   take(): (() => void) | undefined {
-    return this.#timers.shift()?.fire
+    return this.#timers.pop()?.fire
   }
 }
