@@ -23,7 +23,7 @@ let advice = ''
 /** Starts a program that runs as the user nobody. */
 async function startAsNobody(): Promise<CpgProgram> {
   const program = await startCpg(cluster.node(1))
-  await program.call('become', 'nobody', 'nogroup')
+  await program.call('becomeNobody')
   return program
 }
 

@@ -230,7 +230,7 @@ test('cmap_initialize_map: the stats map can be read and iterated, but not writt
 
 test('a user without access gets CS_ERR_ACCESS until a file in uidgid.d and a reload admit the user', async () => {
   const [node, guest] = [cluster.node(1), await startCmap(cluster.node(1))]
-  await guest.call('become', 'nobody', 'nogroup')
+  await guest.call('becomeNobody')
   is(await codeOf(guest.call('open', 'c')), 'CS_ERR_ACCESS')
   mkdirSync(node.path('/etc/corosync/uidgid.d'), { recursive: true })
   writeFileSync(node.path('/etc/corosync/uidgid.d/test'), 'uidgid {\n  uid: nobody\n}\n')

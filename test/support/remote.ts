@@ -5,6 +5,7 @@ import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
 import type { ClusterNode } from '@quorate/testkit'
+import { becomeNobody } from './switch-user.ts'
 import { waitUntil } from './wait-until.ts'
 
 /** An error that the program threw, as the test receives it. */
@@ -151,12 +152,7 @@ const common: Operations = {
   reportUncaught() {
     process.on('uncaughtException', ({ message }) => report({ type: 'uncaught', message }))
   },
-  /** Switches to another user. This cannot be undone. */
-  become(user: string, group: string) {
-    process.setgroups?.([])
-    process.setgid?.(group)
-    process.setuid?.(user)
-  },
+  becomeNobody,
 }
 
 /** Answers calls to `operations` until the test ends. An answer arrives after the events reported before it. */

@@ -1,10 +1,9 @@
 // Test program: becomes another user, opens the storage at the given path, and prints the result.
 
+import { becomeNobody } from '../../../test/support/switch-user.ts'
 import { openStorage } from './open-storage.ts'
 
-process.setgroups?.([])
-process.setgid?.(65_534)
-process.setuid?.(65_534)
+becomeNobody()
 const result = await openStorage({ path: process.argv[2] as string }).then(
   () => 'open',
   ({ code, message }) => `${code}: ${message}`,

@@ -8,6 +8,7 @@ import { Library, unixListener } from '@quorate/corosync-ffi'
 import { Cpg, Quorum, VoteQuorum } from '@quorate/cpg-transport'
 import { bindSocket } from '../libc-sockets.ts'
 import { serve } from '../remote.ts'
+import { setEffectiveUser } from '../switch-user.ts'
 import { waitUntil } from '../wait-until.ts'
 
 const classes = { cmap: CmapConnection, cpg: Cpg, quorum: Quorum, votequorum: VoteQuorum }
@@ -46,5 +47,5 @@ serve({
       await waitUntil(() => unixListener(`@${name}`) !== null)
     }
   },
-  become: (uid: number) => process.seteuid?.(uid),
+  become: setEffectiveUser,
 })

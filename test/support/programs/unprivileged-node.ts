@@ -4,12 +4,12 @@
 import { Cmap } from '@quorate/cmap-config'
 import { defineMachine } from '@quorate/core'
 import { defineService, startNode } from '@quorate/server'
+import { becomeNobody } from '../switch-user.ts'
 
 const machine = defineMachine({ name: 'shop', version: 1, initial: () => ({}), reducers: {} })
 // Loads the native code.
 await (await Cmap.open()).close()
-process.setgid?.('nogroup')
-process.setuid?.('nobody')
+becomeNobody()
 try {
   await using node = await startNode(defineService({ machine }))
   console.log(...node.urls)

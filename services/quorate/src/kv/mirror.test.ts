@@ -14,6 +14,7 @@ import { join } from 'node:path'
 import { suite } from 'uvu'
 import { equal, is, not, throws } from 'uvu/assert'
 import { temporaryFolder } from '../../../../scripts/temporary-folder.ts'
+import { setEffectiveUser, setGroups } from '../../../../test/support/switch-user.ts'
 import { Mirror } from './mirror.ts'
 
 const test = suite('a folder that follows keys')
@@ -119,16 +120,16 @@ rootTest("an ordinary user keeps a file's owner and group, or else leaves the fi
     chownSync(join(root, name), uid, gid)
   }
   const groups = process.getgroups?.() ?? []
-  process.setgroups?.([ownGroup])
-  process.seteuid?.(user)
+  setGroups([ownGroup])
+  setEffectiveUser(user)
   try {
     const { rejections } = new Mirror(root, 'app/').update(
       new Map(Object.keys(owners).map((name) => [name, 'new'])),
     )
     equal([...rejections.keys()], ['group', 'owner', 'unread'])
   } finally {
-    process.seteuid?.(0)
-    process.setgroups?.(groups)
+    setEffectiveUser(0)
+    setGroups(groups)
   }
   for (const [name, ids] of Object.entries(owners)) {
     const { uid, gid } = statSync(join(root, name))

@@ -11,6 +11,7 @@ import { errorOf, Nodes, resultOf, ServiceCalls } from '@quorate/client/base'
 import { MemoryNetwork } from '@quorate/core'
 import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
+import { nobodyId, setEffectiveUser } from '../../../../../test/support/switch-user.ts'
 import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { hashToken } from '../../access/tokens.ts'
 import { type CounterGroup, counterService, openCounters } from '../../counter.test-support.ts'
@@ -106,10 +107,10 @@ test('a process cannot take over a socket to which it may not connect', async (c
   const isRoot = process.geteuid?.() === 0
   if (isRoot) {
     chownSync(folder, 65_534, 65_534)
-    process.seteuid?.(65_534)
+    setEffectiveUser(nobodyId)
   }
   const error = await openOperatorSocket(context.group.node(2).app, context.path).catch((each) => each)
-  if (isRoot) process.seteuid?.(0)
+  if (isRoot) setEffectiveUser(0)
   match(error.message, 'Another process may listen')
   chmodSync(context.path, 0o600)
   is((await ask(context, 'GET', '/value')).status, 200)
