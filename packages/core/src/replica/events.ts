@@ -160,7 +160,7 @@ export interface ReplicaEventMap {
    * Listeners run afterwards. To act before, subscribe to the diagnostics channel `quorate:busy`.
    */
   readonly busy: { readonly work: BlockingWork }
-  /** The group has migrated its state to another version of the machine, while this replica took part. */
+  /** The group has migrated its state to another version of the machine, since this replica first took part. */
   readonly migrated: { readonly from: number; readonly to: number }
   /** An attempt of an effect has failed in this process. The effect's rules say whether another one follows. */
   readonly 'effect-failed': {

@@ -105,6 +105,7 @@ export class ReplicaRuntime {
   /** The voters at the last event `voters`; `null` before the replica's first epoch. */
   #reportedVoters: VoterSet | null = null
   #reportedVersion = 0
+  #hasBeenPrimary = false
   /** The metadata at the last event `metadata`. */
   #reportedMetadata: ReadonlyMap<string, string>
   #closing: Promise<void> | null = null
@@ -404,11 +405,15 @@ export class ReplicaRuntime {
     this.leadership.reportLeader()
   }
 
-  /** A replica that catches up passes through earlier migrations, which are no news. */
+  /** A replica that starts passes through earlier migrations, which are no news. One that rejoins reports those it missed. */
   #reportMigration(): void {
-    const [from, to] = [this.#reportedVersion, this.version]
+    const { primary } = this.participation
+    if (this.#hasBeenPrimary && !primary) return
+    this.#hasBeenPrimary = primary
+    const from = this.#reportedVersion
+    const to = this.version
     this.#reportedVersion = to
-    if (from > 0 && to > from && this.participation.primary) this.events.publish('migrated', { from, to })
+    if (from > 0 && to > from && primary) this.events.publish('migrated', { from, to })
   }
 
   #reportEpoch(): void {

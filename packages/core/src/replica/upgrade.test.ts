@@ -89,6 +89,27 @@ async function halfUpgraded<Old extends Machine, New extends Machine>(before: Ol
   }
 }
 
+test('a replica that was between two epochs at the switch reports it, too', async () => {
+  const network = new MemoryNetwork({ nodes: [1, 2] })
+  const disk = new MemoryDisk()
+  const options = { group: 'tally', voters: [1] }
+  const openVoter = (machine: Machine) =>
+    openReplica({ ...options, machine, transport: network.node(1), storage: disk.open() })
+  const old = await openVoter(older)
+  await using away = await openReplica({ ...options, machine: newer, transport: network.node(2) })
+  await away.barrier()
+  const reported: unknown[] = []
+  away.on('migrated', (versions) => reported.push(versions))
+  network.partition([[1], [2]])
+  await old.close()
+  await using voter = await openVoter(newer)
+  await waitUntil(() => voter.version === 2 && !away.status.primary, 'the group has switched')
+  network.heal()
+  await waitUntil(() => away.status.primary, 'the replica is back')
+  await away.barrier()
+  assert.equal(reported, [{ from: 1, to: 2 }])
+})
+
 test('without migrate, the new version works at once, with the schemas and commands of the running one', async () => {
   await using group = await halfUpgraded(older, newer)
   const { replica } = group
