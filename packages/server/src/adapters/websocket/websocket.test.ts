@@ -223,8 +223,9 @@ test('strangers who confirm no responses leave an identity its whole budget', as
   }
   // A node that has stopped reading a connection says so with pongs.
   await waitUntil(() => strangers.some(({ heads }) => heads.filter(([type]) => type === 'pong').length > 1))
-  await using client = connect<typeof service>(secure.url(1), { ...patient, token })
-  const calls = Promise.allSettled(Array.from({ length: 1_900 }, () => client.query.gated()))
+  // After a slow handshake, our own client would use HTTP, where this budget does not apply.
+  using ann = await RawSocket.open(secure.url(1))
+  const calls = Promise.all(Array.from({ length: 1_900 }, () => ann.call('/queries/gated', { token })))
   try {
     await waitUntil(
       () => gates.length === 1_900,
