@@ -16,6 +16,7 @@ import { isDeeper, jobName, levelsMax } from './job-spec.ts'
 import { checkLabels, labelsOf } from './nodes.ts'
 import { policyOf, whenDue } from './policy.ts'
 import { reject } from './rejections.ts'
+import { countRunsPerMinute } from './run-rate.ts'
 import { isFull, startJob, startNext } from './runs.ts'
 import type { Settings } from './settings.ts'
 import { charge, type GroupLimit, roomOf } from './shares.ts'
@@ -135,13 +136,14 @@ export function measureChange(
   const compareWith = (old: JobSpec | undefined) => ({
     jobs: Number(input.spec !== undefined) - Number(old !== undefined),
     specBytes: estimateSpecBytes(input.spec) - estimateSpecBytes(old),
+    runsPerMinute: countRunsPerMinute(input.spec) - countRunsPerMinute(old),
   })
   const all = compareWith(before?.spec)
   const own = compareWith(before?.account === account ? before.spec : undefined)
   return [
     { setting: 'jobsMax', growth: all.jobs, room: settings.jobsMax - jobs.size },
     { setting: 'specBytesMax', growth: all.specBytes, room: settings.specBytesMax - specBytes },
-    ...(account === null ? [] : (['jobs', 'specBytes'] as const)).map((field) => ({
+    ...(account === null ? [] : (['jobs', 'specBytes', 'runsPerMinute'] as const)).map((field) => ({
       setting: `${field}PerClientMax` as const,
       growth: own[field],
       room: roomOf(state, account, field, limit),
@@ -153,6 +155,7 @@ export function measureChange(
 function chargeJob(state: Draft, { account, spec }: Job, sign: 1 | -1): void {
   charge(state, account, 'jobs', sign)
   charge(state, account, 'specBytes', sign * estimateSpecBytes(spec))
+  charge(state, account, 'runsPerMinute', sign * countRunsPerMinute(spec))
 }
 
 /** The meaning of a schedule. Writing `1h` as `60m` must neither restart an interval nor repeat a run. */

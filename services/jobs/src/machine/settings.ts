@@ -36,6 +36,10 @@ export const settings = z.object({
   specBytesPerClientMax: count(16 * mebi, "Estimated memory of the specifications of one client's jobs").meta(
     advanced,
   ),
+  runsPerMinutePerClientMax: count(
+    6_000,
+    "Scheduled runs of one client's jobs, each in its busiest minute",
+  ).meta(advanced),
   openRunsPerClientMax: count(5_000, 'Runs of one client that have not ended').meta(advanced),
   launchedRunsPerClientMax: count(100, 'Runs of one client that are attempted at the same time', 10_000),
   endedRunsPerClientMax: count(100_000, 'Ended runs of one client that are kept').meta(advanced),

@@ -38,6 +38,25 @@ test('a client can store only its share of jobs and of their size', () => {
   is(stored, Math.floor(share.specBytes / estimateSpecBytes({ command: 'true', input })))
 })
 
+test('a client can schedule only its share of runs per minute', () => {
+  for (const often of [{ every: '1s' }, { cron: '* * * * * *' }, { cron: '* 0 3 * * *' }]) {
+    const jobs = new Jobs()
+    const tryPut = (name: string, spec: JobSpec = often, by?: string) =>
+      codeOf(() => put(jobs, name, spec, by))
+    for (let count = 0; count < 100; count++) put(jobs, `job${count}`, often)
+    put(jobs, 'manual')
+    jobs.pause('job0')
+    equal([tryPut('new'), tryPut('manual')], ['full', 'full'])
+    equal([tryPut('job0', { ...often, retries: 1 }), tryPut('foreign', often, 'modest')], [null, null])
+    is(tryPut('foreign', { ...often, retries: 1 }), 'full')
+    jobs.remove('job0')
+    equal([tryPut('a'), tryPut('b')], [null, 'full'])
+    equal([tryPut('a', { every: '2s' }), tryPut('b', { every: '2s' })], [null, null])
+    jobs.stage.submit.$settings({ runsPerMinutePerClientMax: 6_060 })
+    equal([tryPut('c'), tryPut('d')], [null, 'full'])
+  }
+})
+
 test("runs beyond a client's places wait for its other runs, and the runs of others begin", () => {
   const jobs = openJobs()
   for (const name of ['a', 'b']) put(jobs, name, { overlap: 'allow' })

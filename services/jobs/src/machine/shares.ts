@@ -7,7 +7,7 @@ import type { Draft, ReadonlyJobsState, Usage } from './state.ts'
 
 export type GroupLimit = Pick<Context, 'stateBytesMax'>
 
-const nothing: Usage = { jobs: 0, specBytes: 0, openRuns: 0, endedRuns: 0, outputSize: 0 }
+const nothing: Usage = { jobs: 0, specBytes: 0, runsPerMinute: 0, openRuns: 0, endedRuns: 0, outputSize: 0 }
 
 /** Adds to what an account uses, or subtracts if `amount` is negative. */
 export function charge(
@@ -27,7 +27,14 @@ export function charge(
 const fraction = 1 / 16
 
 /** The memory of one unit of each share. That of a job or a run includes its indexes and timers. */
-const unitBytes: Usage = { jobs: 3_000, specBytes: 1, openRuns: 3_000, endedRuns: 3_000, outputSize: 2 }
+const unitBytes: Usage = {
+  jobs: 3_000,
+  specBytes: 1,
+  runsPerMinute: 0,
+  openRuns: 3_000,
+  endedRuns: 3_000,
+  outputSize: 2,
+}
 
 /**
  * Returns how much more an account may use. The result is negative if it uses too much.

@@ -48,6 +48,7 @@ export interface JobsState {
 export interface Usage {
   readonly jobs: number
   readonly specBytes: number
+  readonly runsPerMinute: number
   readonly openRuns: number
   readonly endedRuns: number
   readonly outputSize: number
