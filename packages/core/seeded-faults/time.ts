@@ -153,6 +153,19 @@ export const faultsInMachine = {
     text: 'this.bytes >= this.#share(this.effects.nodes.stateBytesMax)',
     becomes: 'false',
   },
+  'timers-escape-share': {
+    rule: 'R10.11',
+    fault: "A user's timers fill the room that is reserved for the group's own identities.",
+    file: 'machine/timers.ts',
+    text: 'this.isByUser = timer.isByUser',
+  },
+  'postponed-timers-spin': {
+    rule: 'R10.11',
+    fault: 'All postponed timers run in vain each second, and keep every replica busy.',
+    file: 'machine/timers.ts',
+    text: 'Math.min(max, due.length + retriesPerEntryMax)',
+    becomes: 'max',
+  },
   'absent-voter-loses-limit': {
     rule: 'R10.11',
     fault: 'While the voter with the smallest heap restarts, the state outgrows it.',

@@ -57,7 +57,7 @@ export type {
   HistoryRecord,
   RecordOutcome,
 } from './machine/history.ts'
-export type { Idempotency } from './machine/idempotency.ts'
+export type { Idempotency, IdempotencyPool } from './machine/idempotency.ts'
 export type { Schema } from './machine/input-schemas.ts'
 export type { Draft, DraftObject, Immutable } from './machine/mutability.ts'
 export type { DrainEnd } from './machine/nodes.ts'

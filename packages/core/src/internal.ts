@@ -3,6 +3,7 @@
 export { isUserName, userShare } from './machine/caller.ts'
 export { nextCronTimes } from './machine/cron/cron.ts'
 export { defaultMachineLimits } from './machine/define-machine.ts'
+export { findPoolBytesMax } from './machine/idempotency.ts'
 export { parseInput } from './machine/input-schemas.ts'
 export { settingRecordKey } from './machine/metadata.ts'
 export { recordReads } from './machine/reads/read-set.ts'

@@ -26,6 +26,7 @@ import { fingerprintOf } from './fingerprint.ts'
 import { isDeterministic, type Phase, readable } from './machine-failure.ts'
 import { ownCommands } from './own-commands.ts'
 import type { Pacer, Steps } from './pacer.ts'
+import { isReservedCode } from './rejections.ts'
 import {
   type CommandResponse,
   failedResponse,
@@ -271,8 +272,7 @@ export class ApplicationState {
 
   #responseTo(error: unknown, { commands, context }: Batch): CommandResponse {
     let failure = error
-    // Timers and `done` have no caller who could receive a rejection, so it counts as a failure.
-    if (error instanceof Rejection && context.phase === 'commands')
+    if (isExpectedRejection(error, context))
       try {
         return rejectedResponse(error, String(commands.name))
       } catch (unserializable) {
@@ -287,10 +287,13 @@ export class ApplicationState {
     const { name } = commands
     if (name === null) return notCalled
     pacer.startCall(context.phase, name, place)
-    context.beginCall(place, name, commands.dueMs, commands.caller)
+    context.beginCall(place, name, commands)
     const reducer = this.#reducer(name, context.phase)
     if (reducer === undefined) throw unknownReducer(name, this.#machine, context)
-    const checkGrowth = !context.mayGrow && context.isMemoryFull ? this.#forbidGrowth(draft, context) : null
+    const checkGrowth =
+      !context.mayGrow && context.isMemoryFull
+        ? this.#forbidGrowth(draft, context, commands.freedBytes)
+        : null
     const response = resultResponse(
       this.#guarded(() => reducer(draft, commands.input, context)),
       name,
@@ -300,14 +303,14 @@ export class ApplicationState {
     return response
   }
 
-  /** Returns a function that rejects the running command if it has added to the state meanwhile (R10.11). */
-  #forbidGrowth(draft: object, context: EntryContext): () => void {
+  /** Returns a function that rejects the running command or timer if it has added to the state meanwhile (R10.11). */
+  #forbidGrowth(draft: object, context: EntryContext, freedBytes = 0): () => void {
     const measure = (): number => {
       // Only a valid state has a size.
       const state = peekState(draft, this.#state, this.functions.hasParts)
       return context.bytes + estimateGrowth(state, this.#state)
     }
-    const before = measure()
+    const before = measure() + freedBytes
     return () => {
       if (!context.mayGrow && measure() > before)
         throw new Rejection(
@@ -367,6 +370,10 @@ export function checkIsState(state: unknown): void {
   if (!isDraftable(state))
     throw new QuorateError('BadOption', `A state must be an object, array, Map or Set (got ${String(state)})`)
 }
+
+/** Timers and `done` have no caller who could receive a rejection. So it is a failure, unless it postpones a timer. */
+const isExpectedRejection = (error: unknown, { phase, mayPostpone }: EntryContext): error is Rejection =>
+  error instanceof Rejection && (phase === 'commands' || (mayPostpone && isReservedCode(error.code)))
 
 function finish(draft: object): object {
   checkDraft(draft)

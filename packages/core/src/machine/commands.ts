@@ -28,21 +28,31 @@ export interface InputVariant {
   readonly versions?: readonly number[]
 }
 
+/** Why a function of the machine runs. */
+export interface CallCause {
+  /** For commands of clients, the caller, if the command has one. */
+  readonly caller?: Caller | null
+  /** For timers and `done`, whether a user has caused the timer or effect. */
+  readonly isByUser?: boolean
+  /** For timers, the time for which the timer was scheduled. */
+  readonly dueMs?: number | null
+  /** For timers, whether the timer runs again later if it exceeds the users' share (R10.11). */
+  readonly mayPostpone?: boolean
+  /** For timers, the memory that the timer took; 0 if it stays scheduled. Its function may always reuse this room. */
+  readonly freedBytes?: number
+}
+
 /**
  * Commands to be applied in order: those of clients, timers that are due, or the `done` functions of ended effects. A
  * command may be read several times, each time with a new copy of its input.
  */
-export interface CommandSource {
+export interface CommandSource extends CallCause {
   /** Number of commands. It can grow: if a `done` function stops another effect, the `done` of that effect is added. */
   readonly count: number
   /** Name of the command that was read last; `null` if nothing must run, as for a cancelled timer. */
   readonly name: string | null
   readonly input: unknown
-  /** For timers, the time for which the timer was scheduled. */
-  readonly dueMs?: number | null
-  /** For commands of clients, the caller, if the command has one. */
-  readonly caller?: Caller | null
-  /** Reads the command at `place` into `name` and `input`, and into `dueMs` or `caller`. */
+  /** Reads the command at `place` into `name`, `input` and the fields of its cause. */
   read(place: number): void
   /** Returns all commands as `encodeCommand` does, one after the other. */
   encoded(): Uint8Array

@@ -6,7 +6,7 @@ import type { TimeOfDay } from '../model/time-of-day.ts'
 import { isDate } from '../realms.ts'
 import type { MachineFunctions } from './application-state.ts'
 import { type Caller, isUser, userShare } from './caller.ts'
-import { encodeCommand } from './commands.ts'
+import { type CallCause, encodeCommand } from './commands.ts'
 import { type MissedRuns, newCron } from './cron/cron.ts'
 import { encode } from './data/encode.ts'
 import { frozenCopy } from './data/frozen-copy.ts'
@@ -78,14 +78,15 @@ export interface Context<
    */
   readonly leaseMs: number
   /**
-   * True while the state has reached `limits.stateBytesMax`. A command that adds to it is then rejected with
-   * `memory-full`. Timers and `done` are never rejected, so those that keep adding data must check this.
+   * True while the state has reached `limits.stateBytesMax`, or 80 % of it in a function that a user has caused. A
+   * command that adds to it is then rejected with `memory-full`, and a user's timer is postponed. Other timers, expiries
+   * of leases and `done` always run, so those that keep adding data must check this.
    */
   readonly isMemoryFull: boolean
   /** The group's limit for its state, in bytes (R10.11). It may be infinite while the state has less than 1 % of it. */
   readonly stateBytesMax: number
   /**
-   * Lets this command add to the state even if the memory is full. Call it in deletions that leave a tombstone, and in
+   * Lets this function add to the state even if the memory is full. Call it in deletions that leave a tombstone, and in
    * other commands that recovery needs. Clients must not be able to repeat this growth without end.
    */
   allowGrowth(): void
@@ -106,7 +107,8 @@ export interface Context<
    * ctx.schedule('backup', { cron: '0 2 * * *', timeZone: 'Europe/Berlin' }, 'backUp', 'all')
    * ```
    *
-   * A timer with the same `key` is replaced. The function runs in a later entry, where `ctx.origin` is `null`.
+   * A timer with the same `key` is replaced. The function runs in a later entry, where `ctx.origin` is `null`. A timer
+   * that a user has caused is postponed while it would exceed the users' share, unless it is a lease.
    *
    * @throws {Rejection} `too-many-timers`: the limit `timersMax` of the machine is reached
    */
@@ -284,6 +286,10 @@ export class EntryContext implements Context {
   #isSeeded = false
   #isRunning = false
   #mayGrow = false
+  #isByUser = false
+  #mayPostpone = false
+  /** Number of timers, with the running one, before that was removed; 0 if the call has removed no timer. */
+  #timersBefore = 0
   #origin: Process | null = null
   #caller: Caller | null = null
   /** The part of a combined machine whose function runs; `null` for other machines. */
@@ -309,7 +315,14 @@ export class EntryContext implements Context {
   }
 
   /** @param place index of the call in its phase. The revision and the random numbers depend on it */
-  beginCall(place: number, name: string, dueMs: number | null = null, caller: Caller | null = null): void {
+  beginCall(place: number, name: string, cause: CallCause = {}): void {
+    const {
+      caller = null,
+      isByUser = isUser(caller),
+      dueMs = null,
+      mayPostpone = false,
+      freedBytes = 0,
+    } = cause
     this.#place = place
     this.#caller = caller
     this.#dueMs = dueMs
@@ -317,7 +330,10 @@ export class EntryContext implements Context {
     this.#function = name
     this.#isSeeded = false
     this.#isRunning = true
-    this.#mayGrow = this.#phase !== 'commands' || isReserved(name)
+    this.#isByUser = isByUser
+    this.#mayPostpone = mayPostpone
+    this.#timersBefore = freedBytes > 0 ? this.timers.size + 1 : 0
+    this.#mayGrow = !this.#isRejectable || isReserved(name)
     this.#part = null
   }
 
@@ -437,9 +453,24 @@ export class EntryContext implements Context {
     return this.#mayGrow
   }
 
-  /** Returns the part of a limit that the caller may fill. */
+  /** True if the running function is a timer that runs again later if a limit rejects it. */
+  get mayPostpone(): boolean {
+    return this.#mayPostpone
+  }
+
+  /** True if a rejection loses no work, because the caller or the group can try again. */
+  get #isRejectable(): boolean {
+    return this.#phase === 'commands' || this.#mayPostpone
+  }
+
+  /** Returns the part of a limit that is meant for the running function. */
   #share(limit: number): number {
-    return isUser(this.#caller) ? userShare * limit : limit
+    return this.#isByUser ? userShare * limit : limit
+  }
+
+  /** Returns the number of timers or effects at which the running function can add no more. */
+  #countMax(limit: number): number {
+    return this.#isRejectable ? this.#share(limit) : limit
   }
 
   // These are properties and not methods, so that reducers can destructure the context.
@@ -461,14 +492,19 @@ export class EntryContext implements Context {
     const fullKey = this.#full(key)
     if (!application.functions.timers.has(this.#full(timer)))
       badOption(`schedule('${key}', …, '${timer}'): the machine has no such function in its timers`)
-    if (!timers.has(fullKey) && timers.size >= this.#share(limits.timersMax))
+    const replaced = timers.get(fullKey)
+    if (
+      replaced === undefined &&
+      timers.size >= Math.max(this.#countMax(limits.timersMax), this.#timersBefore)
+    )
       throw new Rejection(
         'too-many-timers',
         `${timers.size} timers are scheduled already. The machine can allow more with limits.timersMax, in a new version`,
       )
     // encodeCommand returns a part of a larger buffer. Without the copy, the timer would keep the buffer in memory.
     const command = encodeCommand(this.#full(timer), input).slice()
-    timers.schedule({ key: fullKey, ...this.#timeOf(key, when), command })
+    const isByUser = this.#phase === 'migration' ? replaced?.isByUser === true : this.#isByUser
+    timers.schedule({ key: fullKey, ...this.#timeOf(key, when), command, isByUser })
   }
 
   #timeOf(key: string, when: When): Pick<Timer, 'atMs' | 'isTimeOfDay' | 'ttlMs' | 'cron'> {
@@ -513,7 +549,7 @@ export class EntryContext implements Context {
     const name = this.#full(effect)
     const place = application.functions.placements.get(name)
     if (place === undefined) badOption(`start('${key}', '${effect}'): the machine has no such effect`)
-    if (effects.get(fullKey) === undefined && effects.size >= this.#share(limits.effectsMax))
+    if (effects.get(fullKey) === undefined && effects.size >= this.#countMax(limits.effectsMax))
       throw new Rejection(
         'too-many-effects',
         `${effects.size} effects have started and not ended. The machine can allow more with limits.effectsMax, in a ` +
@@ -525,7 +561,10 @@ export class EntryContext implements Context {
     // Later, `replica.history` encodes this input inside an array, one level deeper. If the input is too deep for that,
     // the command must fail now.
     encode([input])
-    return effects.start({ key: fullKey, name, input: encoded, ...placement }, nowMs)
+    return effects.start(
+      { key: fullKey, name, input: encoded, isByUser: this.#isByUser, ...placement },
+      nowMs,
+    )
   }
 
   readonly stop = (key: string): void => {

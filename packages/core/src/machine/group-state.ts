@@ -76,7 +76,7 @@ export function checkpointGroupState(state: GroupState): GroupState {
 
 const magic = 'quorate-state'
 /** Also part of each digest. So a later format needs a higher `digestFormat`. */
-const format = 15
+const format = 16
 
 type SavedRejection = readonly [place: number, code: string, message: string, data: unknown]
 type SavedSession = readonly [

@@ -39,6 +39,8 @@ export interface Idempotency {
   readonly fingerprint?: readonly unknown[] | undefined
   /** Code of a rejection that the group does not remember, so that the next copy runs again. Default: none. */
   readonly retryOn?: string | undefined
+  /** Whether the key uses the room that is reserved for operators, which other clients cannot fill. Default: false. */
+  readonly isOperator?: boolean | undefined
 }
 
 /** Name of the command that carries another command with its key. */
@@ -54,6 +56,7 @@ export type KeyedInput = readonly [
   input: unknown,
   retryOn?: string | null,
   sequence?: number,
+  isOperator?: boolean,
 ]
 
 /** Maximum length of a key, and of the name of its client. */
@@ -74,13 +77,19 @@ const messageLengthMax = 400
 /** Each message counts with this size, because its real length may differ between replicas (R13.8). */
 const messageBytes = 2 * messageLengthMax
 
-/** Totals for the keys of all users, and of all other clients, relative to the limit of the state. */
-const poolShares = { users: 1 / 4, others: 1 / 2 }
+/** The clients whose idempotency keys have a common limit: a service's users, its operators, and all others. */
+export type IdempotencyPool = 'users' | 'operators' | 'clients'
 
-/** A lower limit of the state does not lower the totals. Deletions need keys, too. */
+/** A lower limit of the state does not shrink the pools. Deletions need keys, too. */
 const stateBytesMin = 16 * 1024 * 1024
 
-const poolOf = (client: string): keyof typeof poolShares => (isUserName(client) ? 'users' : 'others')
+/** Returns the limit of each pool. */
+export const findPoolBytesMax = (stateBytesMax: number): number => Math.max(stateBytesMax, stateBytesMin) / 4
+
+function poolOf(client: string, isOperator: boolean): IdempotencyPool {
+  if (isUserName(client)) return 'users'
+  return isOperator ? 'operators' : 'clients'
+}
 
 /** An idle group drops expired keys after this delay, so that it needs at most one entry in this time for them. */
 const sweepDelayMs = 10_000
@@ -92,7 +101,13 @@ const sweptPerEntry = 1_000
 const unwrittenMax = { count: 512, length: 1024 }
 
 /** `response` has one character for each byte. A Uint8Array would double the memory of a key. */
-type Remembered = readonly [expiresAtMs: number, digest: number, response: string, sequence: number]
+type Remembered = readonly [
+  expiresAtMs: number,
+  digest: number,
+  response: string,
+  sequence: number,
+  isOperator: boolean,
+]
 
 /** The keys in a snapshot. */
 export type SavedKeys = readonly [keys: TableTree, messages: TableTree]
@@ -122,15 +137,19 @@ export class IdempotencyKeys {
   readonly #messages: TableTree
   /** Outcomes that the tree does not have yet. A client id replaces its outcome many times between two digests (R10.12). */
   readonly #unwritten = new Map<string, Remembered>()
-  readonly #bytesByClient = new Map<string, number>()
-  readonly #bytesByPool = { users: 0, others: 0 }
+  readonly #bytesByClient: Record<IdempotencyPool, Map<string, number>> = {
+    users: new Map(),
+    operators: new Map(),
+    clients: new Map(),
+  }
+  readonly #bytesByPool = { users: 0, operators: 0, clients: 0 }
   /** No key expires earlier. The time is exact while the tree has all outcomes. */
   #firstExpiryMs: number
 
   constructor([keys, messages]: SavedKeys = [new TableTree(), new TableTree()]) {
     this.#tree = keys.indexedBy(byExpiry)
     this.#messages = messages.copy()
-    for (const [id, each] of this.#tree.pairs()) this.#count(id, bytesOf(id, each as Remembered))
+    for (const [id, each] of this.#tree.pairs()) this.#count(id, each as Remembered, 1)
     this.#firstExpiryMs = this.#findFirstExpiry()
   }
 
@@ -150,20 +169,27 @@ export class IdempotencyKeys {
 
   /** Estimated memory of all keys. */
   get bytes(): number {
-    return this.#bytesByPool.users + this.#bytesByPool.others
+    const { users, operators, clients } = this.#bytesByPool
+    return users + operators + clients
   }
 
-  /** Returns how much is left of the total to which a client's keys count. */
-  freeBytes(client: string, stateBytesMax: number): number {
-    const pool = poolOf(client)
-    return poolShares[pool] * Math.max(stateBytesMax, stateBytesMin) - this.#bytesByPool[pool]
+  get bytesByPool(): Record<IdempotencyPool, number> {
+    return { ...this.#bytesByPool }
   }
 
-  bytesOf(client: string): number {
-    return this.#bytesByClient.get(client) ?? 0
+  freeBytes(pool: IdempotencyPool, stateBytesMax: number): number {
+    return findPoolBytesMax(stateBytesMax) - this.#bytesByPool[pool]
   }
 
-  add({ id, expiresAtMs, digest, sequence }: FirstCopy, response: CommandResponse, nowMs: number): void {
+  bytesOf(pool: IdempotencyPool, client: string): number {
+    return this.#bytesByClient[pool].get(client) ?? 0
+  }
+
+  add(
+    { id, expiresAtMs, digest, sequence, isOperator }: FirstCopy,
+    response: CommandResponse,
+    nowMs: number,
+  ): void {
     const earlier = this.get(id)
     const remembered: Remembered = [
       // R10.12: an earlier command may have a later deadline.
@@ -171,12 +197,14 @@ export class IdempotencyKeys {
       digest,
       Buffer.from(encodeResponse(response)).toString('latin1'),
       sequence,
+      isOperator,
     ]
     if (response instanceof RejectedResponse)
       this.#messages.set(copyRow(id, response.message.slice(0, messageLengthMax)), noUndo)
     else this.#messages.delete(id, noUndo)
     this.#unwritten.set(id, remembered)
-    this.#count(id, bytesOf(id, remembered) - (earlier === undefined ? 0 : bytesOf(id, earlier)))
+    this.#count(id, remembered, 1)
+    if (earlier !== undefined) this.#count(id, earlier, -1)
     this.#firstExpiryMs = Math.min(this.#firstExpiryMs, remembered[0])
     if (this.#unwritten.size > unwrittenMax.count || remembered[2].length > unwrittenMax.length) this.#write()
     this.sweep(nowMs, 1)
@@ -189,7 +217,7 @@ export class IdempotencyKeys {
       const [id, remembered] = this.#first() as [string, Remembered]
       this.#tree.delete(id, noUndo)
       this.#messages.delete(id, noUndo)
-      this.#count(id, -bytesOf(id, remembered))
+      this.#count(id, remembered, -1)
       this.#firstExpiryMs = this.#findFirstExpiry()
     }
   }
@@ -221,12 +249,15 @@ export class IdempotencyKeys {
     return this.#tree.indexedPairs('expiry', everything).next().value
   }
 
-  #count(id: string, change: number): void {
+  /** Adds a key to its client and its pool, or subtracts it. */
+  #count(id: string, remembered: Remembered, sign: 1 | -1): void {
     const client = clientOf(id)
-    this.#bytesByPool[poolOf(client)] += change
-    const bytes = this.bytesOf(client) + change
-    if (bytes === 0) this.#bytesByClient.delete(client)
-    else this.#bytesByClient.set(client, bytes)
+    const pool = poolOf(client, remembered[4])
+    const change = sign * bytesOf(id, remembered)
+    this.#bytesByPool[pool] += change
+    const bytes = this.bytesOf(pool, client) + change
+    if (bytes === 0) this.#bytesByClient[pool].delete(client)
+    else this.#bytesByClient[pool].set(client, bytes)
   }
 }
 
@@ -237,6 +268,7 @@ interface FirstCopy {
   readonly place: number
   readonly digest: number
   readonly expiresAtMs: number
+  readonly isOperator: boolean
   /** `null` if a copy in this entry needs every outcome to be final. */
   retryOn: string | null
 }
@@ -317,7 +349,7 @@ export class KeyedCommands implements CommandSource {
 
   #judge(place: number, input: unknown): Verdict {
     if (!isKeyedInput(input)) return { response: failedResponse }
-    const [client, key, notAfterMs, digest, , , retryOn = null, sequence = 0] = input
+    const [client, key, notAfterMs, digest, , , retryOn = null, sequence = 0, isOperator = false] = input
     const id = idOf(client, key)
     const verdict = this.#judgeCopy(id, input)
     if (verdict !== null) return verdict
@@ -326,12 +358,13 @@ export class KeyedCommands implements CommandSource {
     if (-lateMs > aheadMsMax) return reject('$early')
     // Keys count from the next entry on, because the sizes of their outcomes are not known yet.
     // A client may use as much as is still free, so it always leaves room for others.
-    const freeBytes = this.#keys.freeBytes(client, this.#stateBytesMax)
-    if (this.#keys.bytesOf(client) >= Math.min(this.#limits.idempotencyBytesMax, freeBytes))
+    const pool = poolOf(client, isOperator)
+    const freeBytes = this.#keys.freeBytes(pool, this.#stateBytesMax)
+    if (this.#keys.bytesOf(pool, client) >= Math.min(this.#limits.idempotencyBytesMax, freeBytes))
       return reject('$full')
     const expiresAtMs =
       notAfterMs === null ? this.#nowMs + this.#limits.idempotencyKeyMs : notAfterMs + graceMs
-    const first = { id, sequence, place, digest, expiresAtMs, retryOn }
+    const first = { id, sequence, place, digest, expiresAtMs, isOperator, retryOn }
     this.#firstCopies.push(first)
     this.#latest.set(id, first)
     return 'runs'
@@ -363,7 +396,7 @@ export const isIdempotencyName = (name: unknown): boolean =>
 /** Every process that Corosync admits can submit any input (R14.10). */
 function isKeyedInput(input: unknown): input is KeyedInput {
   if (!Array.isArray(input)) return false
-  const [client, key, notAfterMs, digest, name, , , sequence = 0] = input
+  const [client, key, notAfterMs, digest, name, , , sequence = 0, isOperator = false] = input
   const hasTime = notAfterMs === null || Number.isFinite(notAfterMs)
   const hasCommand = Number.isFinite(digest) && typeof name === 'string' && name !== keyedCommand
   return (
@@ -371,7 +404,8 @@ function isKeyedInput(input: unknown): input is KeyedInput {
     isIdempotencyName(key) &&
     hasTime &&
     hasCommand &&
-    Number.isSafeInteger(sequence)
+    Number.isSafeInteger(sequence) &&
+    typeof isOperator === 'boolean'
   )
 }
 

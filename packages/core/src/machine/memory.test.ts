@@ -170,26 +170,30 @@ testRule(
   },
 )
 
-for (const [kind, bytesMax, count, code] of [
-  ['row', 100_000, 8, 'memory-full'],
-  ['timer', 1e9, 80, 'too-many-timers'],
-  ['effect', 1e9, 80, 'too-many-effects'],
-] as const)
-  test(`users get ${code} while other callers still have room`, () => {
+test('users are rejected while other callers still have room', () => {
+  for (const [kind, bytesMax, count, code] of [
+    ['row', 100_000, 8, 'memory-full'],
+    ['timer', 1e9, 80, 'too-many-timers'],
+    ['effect', 1e9, 80, 'too-many-effects'],
+  ] as const) {
     const group = new Group(bytesMax)
     assert.equal(
       group.fill((key) => asUser([kind, key])),
       [count, code],
     )
     assert.equal(group.send([[kind, 'own']]), ['result'])
-  })
+  }
+})
 
 /** A command whose result has 100 kB. */
-const keyed = (client: string, key: string): Submitted => ['$once', [client, key, null, 0, 'echo', 10]]
+const keyed = (client: string, key: string, isOperator = false): Submitted => [
+  '$once',
+  [client, key, null, 0, 'echo', 10, null, 0, isOperator],
+]
 
 testRule(
   test,
-  'the idempotency keys of users, and of other clients, have separate totals',
+  'the idempotency keys of users, of operators and of other clients have separate totals',
   'keys-without-total',
   (State) => {
     const group = new Group(20e6, State)
@@ -201,9 +205,17 @@ testRule(
     assert.equal(group.send([keyed('user:new', 'key'), keyed('user:0', 'key')]), ['$full', 'result'])
     assert.equal(
       group.fill((name) => keyed(name, 'key')),
-      [100, '$full'],
+      [50, '$full'],
     )
+    assert.equal(
+      group.fill((name) => keyed(name, 'other', true)),
+      [50, '$full'],
+    )
+    const { memory } = group.replicated
+    group.restore()
+    assert.equal(group.replicated.memory, memory)
     group.apply(tick(1e7))
+    assert.equal(group.replicated.memory.idempotencyPools, { users: 0, operators: 0, clients: 0 })
     assert.equal(group.send([keyed('user:new', 'key'), keyed('new', 'key')]), ['result', 'result'])
   },
 )
@@ -212,8 +224,14 @@ test('each client leaves as much room for the keys of others as it uses', () => 
   const group = new Group(20e6)
   assert.equal(
     ['ann', 'bob', 'cy'].map((client) => group.fill((key) => keyed(client, key))[0]),
-    [50, 25, 13],
+    [25, 13, 6],
   )
+})
+
+test('clients that overfill their total in one entry take no room from operators', () => {
+  const group = new Group(20e6)
+  group.send(Array.from({ length: 160 }, (_, key) => keyed('root', `${key}`)))
+  assert.equal(group.send([keyed('root', 'a'), keyed('root', 'b', true)]), ['$full', 'result'])
 })
 
 test.run()

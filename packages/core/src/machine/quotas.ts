@@ -13,6 +13,8 @@ const emptyTimer: Timer = {
   sequence: 0,
   command: new Uint8Array(0),
   cron: null,
+  isByUser: false,
+  postponedMs: null,
 }
 
 /** With room for the name of its function, and that of a part in front of both. */

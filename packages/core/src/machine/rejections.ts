@@ -12,6 +12,8 @@ const reservedCodes = ['too-many-timers', 'too-many-effects', 'memory-full'] as 
 /** The codes with which Quorate rejects a command of any machine at a limit. */
 export type ReservedRejectionCode = (typeof reservedCodes)[number]
 
+export const isReservedCode = (code: string): boolean => reservedCodes.some((each) => each === code)
+
 /** The codes that a machine declares in `rejections`, and the reserved ones. `string` if it has no `rejections`. */
 export type RejectionCodeOf<M> = M extends Machine ? NonNullable<M['rejections']>[number] : never
 

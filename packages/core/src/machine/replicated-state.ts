@@ -33,7 +33,7 @@ import {
   snapshotEncoder,
 } from './group-state.ts'
 import type { HistoryLog } from './history.ts'
-import { KeyedCommands } from './idempotency.ts'
+import { type IdempotencyPool, KeyedCommands } from './idempotency.ts'
 import { explain, type MachineFailure } from './machine-failure.ts'
 import { upgradeHoldKey } from './metadata.ts'
 import { type Migration, migrate } from './migration.ts'
@@ -65,6 +65,8 @@ export interface StateMemory {
   readonly bytesMax: number
   /** The idempotency keys, which have separate limits. */
   readonly idempotencyBytes: number
+  /** The parts of `idempotencyBytes`. Each pool may take a quarter of `bytesMax`, and at least 4 MiB. */
+  readonly idempotencyPools: Readonly<Record<IdempotencyPool, number>>
 }
 
 /** Updates the group's state after an entry, and returns the outcomes of the commands that `own` submitted. */
@@ -200,6 +202,7 @@ export class ReplicatedState<State = unknown> {
       bytes: this.#application.bytes + timers.bytes + effects.bytes,
       bytesMax: effects.nodes.stateBytesMax,
       idempotencyBytes: keys.bytes,
+      idempotencyPools: keys.bytesByPool,
     }
   }
 
@@ -432,8 +435,7 @@ export class ReplicatedState<State = unknown> {
     if (timers.nextMs(offsetMs) > context.now) return
     context.beginPhase('timers')
     const due = new DueTimers(timers, context.now, offsetMs, limits.timersPerEntryMax)
-    yield* this.#call(due, context, pacer)
-    due.finish()
+    due.finish(yield* this.#call(due, context, pacer))
   }
 
   *#call(commands: CommandSource, context: EntryContext, pacer: Pacer): Steps<readonly CommandResponse[]> {

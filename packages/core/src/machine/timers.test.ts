@@ -15,7 +15,7 @@ import { type Timer, Timers } from './timers.ts'
 const command = new Uint8Array(0)
 
 function schedule(timers: Timers, key: string, atMs: number, isTimeOfDay = false): void {
-  timers.schedule({ key, atMs, isTimeOfDay, ttlMs: null, command, cron: null })
+  timers.schedule({ key, atMs, isTimeOfDay, ttlMs: null, command, cron: null, isByUser: false })
 }
 
 /** Removes a timer, as happens when it fires. Returns whether it was still scheduled. */
@@ -65,7 +65,17 @@ test('a rollback undoes all changes since an earlier changeCount', () => {
   timers.cancel('a')
   timers.journal.rollback(mark)
   assert.equal(timers.all(), [
-    { key: 'a', atMs: 10, isTimeOfDay: false, ttlMs: null, sequence: 1, command, cron: null },
+    {
+      key: 'a',
+      atMs: 10,
+      isTimeOfDay: false,
+      ttlMs: null,
+      sequence: 1,
+      command,
+      cron: null,
+      isByUser: false,
+      postponedMs: null,
+    },
   ])
   assert.is(timers.nextMs(0), 10)
   assert.is(timers.scheduled, 1)
@@ -253,7 +263,7 @@ test('timesOf returns times of day, even for a timer on cluster time', () => {
     searchedMs: 7,
     notBeforeMs: 0,
   } as const
-  timers.schedule({ key: 'cron', atMs: 5, isTimeOfDay: true, ttlMs: null, command, cron })
+  timers.schedule({ key: 'cron', atMs: 5, isTimeOfDay: true, ttlMs: null, command, cron, isByUser: false })
   const times = ['after', 'at', 'cron', 'none'].map((key) => timers.timesOf(key, 1_000))
   assert.equal(times, [[1_010], [2_000], [5, 7], []])
 })

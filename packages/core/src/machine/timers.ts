@@ -4,11 +4,15 @@
 // (protocol/time.ts).
 //
 // A lease is a timer that runs on lease time: cluster time minus the time in which the group was stalled (R11.12).
+//
+// A user's timer that exceeds the users' share is postponed (R10.11). It then waits in a separate queue, where it delays
+// no other timer.
 
 import { CommandBatch, type CommandSource } from './commands.ts'
 import { type CronSchedule, type CronTimes, fireCron, isSearchDue, restartCron } from './cron/cron.ts'
 import { HashedMap } from './hashed-map.ts'
 import { Journal } from './journal.ts'
+import { type CommandResponse, RejectedResponse } from './responses.ts'
 import { BTree } from './sorted-tree.ts'
 
 /** A lease is watched during the last half of its TTL, but at most for this long. */
@@ -19,6 +23,10 @@ const pulseMs = 1_000
 const lateMs = 500
 /** This much of a stall within an epoch counts, so that leases expire even if every commit is late. */
 const countedMs = 500
+/** Once a timer was postponed, no postponed timer runs before the next multiple of this time. */
+const retryMs = 1_000
+/** Maximum number of postponed timers that run in one entry. So at most this many run in vain in each `retryMs`. */
+const retriesPerEntryMax = 100
 
 /** A function of the machine that waits for its time. */
 export interface Timer {
@@ -35,6 +43,10 @@ export interface Timer {
   readonly command: Uint8Array
   /** The repetition; `null` if the timer fires once. */
   readonly cron: CronSchedule | null
+  /** Whether a user's command has scheduled the timer, directly or through other timers and effects. */
+  readonly isByUser: boolean
+  /** Cluster time at which the timer last exceeded the users' share; `null` if it is not postponed. */
+  readonly postponedMs: number | null
 }
 
 export type CronTimer = Timer & { readonly cron: CronSchedule }
@@ -42,11 +54,12 @@ export type CronTimer = Timer & { readonly cron: CronSchedule }
 export class Timers {
   readonly journal: Journal = new Journal()
   readonly #byKey = new HashedMap(saveTimer)
-  /** The timers on cluster time, on the time of day, and on lease time. Each queue is in the order of firing. */
+  /** The timers on cluster time, on the time of day, on lease time, and the postponed ones, each in the order of firing. */
   #queues = {
     cluster: new BTree<Timer, undefined>(undefined, compareTimers),
     day: new BTree<Timer, undefined>(undefined, compareTimers),
     lease: new BTree<Timer, undefined>(undefined, compareTimers),
+    postponed: new BTree<Timer, undefined>(undefined, comparePostponed),
   }
   /** The leases, in the order in which their watches start. */
   #watches = new BTree<Timer, undefined>(
@@ -78,8 +91,17 @@ export class Timers {
     return this.#byKey.bytes
   }
 
+  get postponedCount(): number {
+    return this.#queues.postponed.size
+  }
+
   /** Returns the cluster time of the next timer, or `Infinity`. `offsetMs` is the time of day minus cluster time. */
   nextMs(offsetMs: number): number {
+    return Math.min(this.nextDueMs(offsetMs), this.#nextRetryMs)
+  }
+
+  /** Like `nextMs`, without the postponed timers. */
+  nextDueMs(offsetMs: number): number {
     const { cluster, day, lease } = this.#queues
     return Math.min(
       this.#clusterTimeOf(cluster.minKey(), offsetMs),
@@ -114,9 +136,14 @@ export class Timers {
   /** Returns a copy, many times faster than the constructor would. */
   copy(): Timers {
     const copy = new Timers([], this.scheduled, this.stalledMs)
-    const { cluster, day, lease } = this.#queues
+    const { cluster, day, lease, postponed } = this.#queues
     copy.#byKey.copyFrom(this.#byKey)
-    copy.#queues = { cluster: cluster.clone(), day: day.clone(), lease: lease.clone() }
+    copy.#queues = {
+      cluster: cluster.clone(),
+      day: day.clone(),
+      lease: lease.clone(),
+      postponed: postponed.clone(),
+    }
     copy.#watches = this.#watches.clone()
     for (const key of this.#searches) copy.#searches.add(key)
     return copy
@@ -136,8 +163,8 @@ export class Timers {
     return timers
   }
 
-  has(key: string): boolean {
-    return this.#byKey.has(key)
+  get(key: string): Timer | undefined {
+    return this.#byKey.get(key)
   }
 
   /** Returns the known next times of a timer, as times of day; none if it is not scheduled. */
@@ -157,11 +184,11 @@ export class Timers {
   }
 
   /** Schedules a timer. It replaces the one with the same key, but a renewal never shortens a lease. */
-  schedule(timer: Omit<Timer, 'sequence'>): void {
+  schedule(timer: Omit<Timer, 'sequence' | 'postponedMs'>): void {
     const before = this.#byKey.get(timer.key)
     const isRenewal = timer.ttlMs !== null && before?.ttlMs != null
     const atMs = isRenewal ? Math.max(timer.atMs, before.atMs) : timer.atMs
-    this.#change(timer.key, { ...timer, atMs, sequence: this.scheduled + 1 })
+    this.#change(timer.key, { ...timer, atMs, sequence: this.scheduled + 1, postponedMs: null })
     this.scheduled += 1
   }
 
@@ -187,7 +214,8 @@ export class Timers {
 
   /** Starts all searches for cron times again, because the time of day was set back from `beforeMs` to `nowMs`. */
   restartCrons(beforeMs: number, nowMs: number): void {
-    for (const timer of this.#queues.day.keysArray())
+    const { day, postponed } = this.#queues
+    for (const timer of [...day.keys(), ...postponed.keys()])
       if (timer.cron !== null)
         this.#change(timer.key, withCron(timer, restartCron(timer.cron, beforeMs, nowMs)))
   }
@@ -199,8 +227,13 @@ export class Timers {
     return isScheduled
   }
 
-  /** Iterates over the timers in the order of firing. The caller must not change timers meanwhile. */
+  /** Iterates over the postponed timers, and then the others in the order of firing. The caller must not change timers meanwhile. */
   *inOrder(offsetMs: number): Generator<Timer, undefined> {
+    yield* this.#queues.postponed.keys()
+    yield* this.#byDueTime(offsetMs)
+  }
+
+  *#byDueTime(offsetMs: number): Generator<Timer, undefined> {
     const timeOf = (timer: Timer): number => this.#clusterTimeOf(timer, offsetMs)
     const isBefore = (a: Timer, b: Timer): boolean =>
       timeOf(a) === timeOf(b) ? a.sequence < b.sequence : timeOf(a) < timeOf(b)
@@ -208,14 +241,26 @@ export class Timers {
     yield* merge(merge(cluster.keys(), day.keys(), isBefore), lease.keys(), isBefore)
   }
 
-  /** Returns the first `max` timers that are due, in order. They stay scheduled. */
+  /** Returns the first `max` timers that are due, in order, with postponed ones last. They stay scheduled. */
   due(nowMs: number, offsetMs: number, max: number = Number.POSITIVE_INFINITY): readonly Timer[] {
     const due: Timer[] = []
-    for (const timer of this.inOrder(offsetMs)) {
+    for (const timer of this.#byDueTime(offsetMs)) {
       if (this.dueMsOf(timer) > (timer.isTimeOfDay ? nowMs + offsetMs : nowMs) || due.length === max) break
       due.push(timer)
     }
+    if (this.#nextRetryMs > nowMs) return due
+    const count = Math.min(max, due.length + retriesPerEntryMax)
+    for (const timer of this.#queues.postponed.keys()) {
+      if (due.length === count) break
+      due.push(timer)
+    }
     return due
+  }
+
+  /** The time is rounded, so that a steady flow of newly postponed timers cannot put it off for ever. */
+  get #nextRetryMs(): number {
+    const lastMs = this.#queues.postponed.maxKey()?.postponedMs ?? Number.POSITIVE_INFINITY
+    return (Math.floor(lastMs / retryMs) + 1) * retryMs
   }
 
   #clusterTimeOf(timer: Timer | undefined, offsetMs: number): number {
@@ -243,7 +288,8 @@ export class Timers {
     else this.#searches.delete(key)
   }
 
-  #queueOf({ isTimeOfDay, ttlMs }: Timer) {
+  #queueOf({ isTimeOfDay, ttlMs, postponedMs }: Timer) {
+    if (postponedMs !== null) return this.#queues.postponed
     if (ttlMs !== null) return this.#queues.lease
     return isTimeOfDay ? this.#queues.day : this.#queues.cluster
   }
@@ -253,13 +299,18 @@ export class Timers {
 export class DueTimers implements CommandSource {
   readonly #timers: Timers
   readonly #due: readonly Timer[]
+  readonly #nowMs: number
   readonly #timeOfDay: number
   name: string | null = null
   input: unknown
   dueMs: number | null = null
+  isByUser = false
+  mayPostpone = false
+  freedBytes = 0
 
   constructor(timers: Timers, nowMs: number, offsetMs: number, max?: number) {
     this.#timers = timers
+    this.#nowMs = nowMs
     this.#timeOfDay = nowMs + offsetMs
     this.#due = timers.due(nowMs, offsetMs, max)
   }
@@ -272,11 +323,15 @@ export class DueTimers implements CommandSource {
     const timer = this.#due[place] as Timer
     this.name = null
     const { dueMs, next } = this.#fire(timer)
+    const { bytes } = this.#timers
     if (!this.#timers.replace(timer, next) || dueMs === null) return
     const { name, input } = decodeTimer(timer)
     this.name = name
     this.input = input
     this.dueMs = dueMs
+    this.isByUser = timer.isByUser
+    this.mayPostpone = timer.isByUser && timer.ttlMs === null
+    this.freedBytes = next === undefined ? bytes - this.#timers.bytes : 0
   }
 
   encoded(): Uint8Array {
@@ -285,15 +340,22 @@ export class DueTimers implements CommandSource {
 
   /**
    * If a timer's function fails, the rollback also undoes what `read` did to the timer. So this method removes or
-   * reschedules the timer again.
+   * reschedules the timer again. It postpones a timer that was rejected.
    */
-  finish(): void {
-    for (const timer of this.#due) this.#timers.replace(timer, this.#fire(timer).next)
+  finish(responses: readonly CommandResponse[]): void {
+    for (const [place, timer] of this.#due.entries()) {
+      const isPostponed = responses[place] instanceof RejectedResponse
+      this.#timers.replace(
+        timer,
+        isPostponed ? { ...timer, postponedMs: this.#nowMs } : this.#fire(timer).next,
+      )
+    }
   }
 
   #fire(timer: Timer): { dueMs: number | null; next: Timer | undefined } {
     if (timer.cron === null) return { dueMs: this.#timers.dueMsOf(timer), next: undefined }
-    const { dueMs, next } = fireCron(timer.cron, this.#timeOfDay)
+    // The time of day may have gone back a little since the timer was postponed.
+    const { dueMs, next } = fireCron(timer.cron, Math.max(this.#timeOfDay, timer.atMs))
     return { dueMs, next: next && withCron(timer, next) }
   }
 }
@@ -309,6 +371,7 @@ const withCron = (timer: Timer, cron: CronSchedule): Timer => ({
   ...timer,
   cron,
   atMs: cron.times[0] ?? Number.POSITIVE_INFINITY,
+  postponedMs: null,
 })
 
 /** Returns the lease time from which a lease is watched. */
@@ -335,6 +398,11 @@ function compareTimers(a: Timer, b: Timer): number {
   return a.atMs === b.atMs ? a.sequence - b.sequence : a.atMs - b.atMs
 }
 
+/** A timer that is postponed again goes to the end, so that it does not block those that need less room. */
+function comparePostponed(a: Timer, b: Timer): number {
+  return (a.postponedMs as number) - (b.postponedMs as number) || a.sequence - b.sequence
+}
+
 /** An array, because there may be 100,000 timers, and objects would repeat the names of the properties. */
 export type SavedTimer = readonly [
   key: string,
@@ -344,12 +412,16 @@ export type SavedTimer = readonly [
   command: Uint8Array,
   cron: CronSchedule | null,
   ttlMs: number | null,
+  isByUser: boolean,
+  postponedMs: number | null,
 ]
 
-export function saveTimer({ key, atMs, isTimeOfDay, sequence, command, cron, ttlMs }: Timer): SavedTimer {
-  return [key, atMs, isTimeOfDay, sequence, command, cron, ttlMs]
+export function saveTimer(timer: Timer): SavedTimer {
+  const { key, atMs, isTimeOfDay, sequence, command, cron, ttlMs, isByUser, postponedMs } = timer
+  return [key, atMs, isTimeOfDay, sequence, command, cron, ttlMs, isByUser, postponedMs]
 }
 
-export function restoreTimer([key, atMs, isTimeOfDay, sequence, command, cron, ttlMs]: SavedTimer): Timer {
-  return { key, atMs, isTimeOfDay, sequence, command, cron, ttlMs }
+export function restoreTimer(saved: SavedTimer): Timer {
+  const [key, atMs, isTimeOfDay, sequence, command, cron, ttlMs, isByUser, postponedMs] = saved
+  return { key, atMs, isTimeOfDay, sequence, command, cron, ttlMs, isByUser, postponedMs }
 }

@@ -15,7 +15,7 @@ export interface EpochRecord {
  * Identifies how this release computes the digest of a state. Raise it if the same state gets another digest: only
  * digests of equal formats are compared (R13.7).
  */
-export const digestFormat = 2
+export const digestFormat = 3
 
 /** Digest of the state after the entry at `index`. */
 export interface StateDigest {

@@ -100,6 +100,7 @@ const idempotencyNames = namesOf<Idempotency>({
   notAfterMs: true,
   fingerprint: true,
   retryOn: true,
+  isOperator: true,
 })
 
 export function checkSubmitOptions(call: SubmitOptions): void {
@@ -112,7 +113,15 @@ export function checkSubmitOptions(call: SubmitOptions): void {
 }
 
 function checkIdempotency(idempotency: Idempotency): void {
-  const { client, key, sequence, notAfterMs, retryOn = '', fingerprint = [] } = idempotency
+  const {
+    client,
+    key,
+    sequence,
+    notAfterMs,
+    retryOn = '',
+    fingerprint = [],
+    isOperator = false,
+  } = idempotency
   for (const [name, text] of Object.entries({ client, key }))
     if (!isIdempotencyName(text))
       bad(`idempotency.${name} must have 1 to ${idempotencyKeyLengthMax} characters (got ${inspect(text)})`)
@@ -124,6 +133,8 @@ function checkIdempotency(idempotency: Idempotency): void {
     bad(`idempotency.fingerprint must be an array (got ${inspect(fingerprint)})`)
   if (typeof retryOn !== 'string')
     bad(`idempotency.retryOn must be the code of a rejection (got ${inspect(retryOn)})`)
+  if (typeof isOperator !== 'boolean')
+    bad(`idempotency.isOperator must be a boolean (got ${inspect(isOperator)})`)
   const problem = unknownName(Object.keys(idempotency), idempotencyNames, 'option idempotency.')
   if (problem !== null) bad(`Options of a call: ${problem}`)
 }

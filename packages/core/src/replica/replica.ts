@@ -186,7 +186,8 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
   }
 
   /**
-   * Yields the timers of the machine in the order in which they will fire. Do not use `await` in the loop.
+   * Yields the timers of the machine in the order in which they will fire, but postponed ones first. Do not use `await`
+   * in the loop.
    *
    * ```ts
    * for (const { key, dueMs } of replica.timers()) console.log(key, new Date(dueMs))

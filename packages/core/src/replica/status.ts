@@ -86,6 +86,13 @@ export interface ReplicaStatus {
   readonly versions: Versions
   /** Size of the replicated state, and its limit. */
   readonly memory: StateMemory
+  /** The machine's timers that are due, and have not run. */
+  readonly timers: {
+    /** For how long the first of them has been due, in milliseconds; 0 if there is none. Postponed ones do not count. */
+    readonly lateMs: number
+    /** Number of users' timers that wait for room in the users' share. */
+    readonly postponed: number
+  }
   /** Calls on this replica that have no response yet. */
   readonly pending: {
     readonly commands: number
@@ -128,8 +135,8 @@ export function statusOf(runtime: ReplicaRuntime): ReplicaStatus {
     loop.engine.state
   const standbys = installed?.install.participants.filter((each) => each.role === 'standby') ?? []
   const { members, primary, obstacle, catchingUp } = runtime.participation
-  const { index, timeMs, versions, effects, memory } = loop.replicated
-  const { compaction: stored } = loop
+  const { index, timeMs, versions, effects, memory, timers, timeOfDayOffsetMs } = loop.replicated
+  const { compaction: stored, clusterTimeMs: nowMs } = loop
   // During a pause, the engine does not learn of finished writes.
   const diskKnownMs = loop.isPaused ? loop.engine.state.nowMs : runtime.options.clock.monotonicMs()
   const peers = runtime.options.channel.sendTo === undefined ? [] : members
@@ -154,13 +161,17 @@ export function statusOf(runtime: ReplicaRuntime): ReplicaStatus {
     conflict: findConflict(loop.engine.state),
     catchingUp,
     timeMs,
-    nowMs: loop.clusterTimeMs,
+    nowMs,
     hasWrongClock: judgeClock(loop.engine.state) === 'wrong',
     hasDisputedClock: judgeClock(loop.engine.state) === 'disputed',
     versions: { protocol: versions.protocol, machine: versions.machine },
     memory: Number.isFinite(memory.bytesMax)
       ? memory
       : { ...memory, bytesMax: runtime.bounds.limits.stateBytesMax },
+    timers: {
+      lateMs: Math.max(0, nowMs - timers.nextDueMs(timeOfDayOffsetMs)),
+      postponed: timers.postponedCount,
+    },
     ended,
     self: { nodeid: self.nodeid, pid: self.pid },
     applied: index,

@@ -221,12 +221,23 @@ export class Submissions {
       fingerprint = [name, given],
       retryOn = null,
       sequence = 0,
+      isOperator = false,
     } = idempotency
     // A schema may add other defaults to the next copy, such as a random id.
     const digest = digestCommand(name, fingerprint)
     const keyed = variants.map((variant) => ({
       ...variant,
-      input: [client, key, notAfterMs, digest, name, variant.input, retryOn, sequence] satisfies KeyedInput,
+      input: [
+        client,
+        key,
+        notAfterMs,
+        digest,
+        name,
+        variant.input,
+        retryOn,
+        sequence,
+        isOperator,
+      ] satisfies KeyedInput,
     }))
     return this.#checkSize(name, encodeVariants(...withCaller(keyedCommand, keyed, caller)))
   }

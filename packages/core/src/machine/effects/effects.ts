@@ -43,6 +43,8 @@ export interface Effect extends Placement {
   readonly key: string
   readonly name: string
   readonly input: Uint8Array
+  /** Whether a user's command has started the effect, directly or through timers and other effects (R10.11). */
+  readonly isByUser: boolean
   /** Number of effects that were started earlier. It orders effects with the same `waitsUntilMs`. */
   readonly sequence: number
   /** Number of the last attempt, which may still run; 0 before the first. */
@@ -60,6 +62,8 @@ export interface Effect extends Placement {
   /** Why the last unsuccessful attempt has ended, in at most 1,000 characters; `null` if there was none. */
   readonly lastError: string | null
 }
+
+type NewEffect = Pick<Effect, 'key' | 'name' | 'input' | 'isByUser' | keyof Placement>
 
 /**
  * An offer to perform one kind of effect. It contains `attemptsIfLost`, so that all replicas use the same number even
@@ -224,10 +228,7 @@ export class Effects {
   }
 
   /** Starts an effect. Returns false if its key is in use. */
-  start(
-    { key, name, input, labels, avoid }: Pick<Effect, 'key' | 'name' | 'input' | keyof Placement>,
-    nowMs: number,
-  ): boolean {
+  start({ key, name, input, isByUser, labels, avoid }: NewEffect, nowMs: number): boolean {
     if (this.#byKey.has(key)) return false
     this.journal.note(() => {
       this.#started -= 1
@@ -236,6 +237,7 @@ export class Effects {
       key,
       name,
       input,
+      isByUser,
       labels,
       avoid,
       sequence: this.#started,
@@ -270,7 +272,14 @@ export class Effects {
     this.#setWorker(incarnation, { ...worker, ...renewedLease(before, leaseMs, nowMs) })
     for (const name of Object.keys(effects).filter(isReserved))
       this.start(
-        { key: reservedKey(name), name, input: encode(undefined).slice(), labels: [], avoid: [] },
+        {
+          key: reservedKey(name),
+          name,
+          input: encode(undefined).slice(),
+          isByUser: false,
+          labels: [],
+          avoid: [],
+        },
         nowMs,
       )
   }
@@ -488,6 +497,7 @@ export class EndedEffects implements CommandSource {
   readonly #ended: readonly Ended[]
   name = ''
   input: readonly unknown[] = []
+  isByUser = false
 
   constructor(effects: Effects, ended: readonly Ended[]) {
     this.#effects = effects
@@ -504,6 +514,7 @@ export class EndedEffects implements CommandSource {
     this.#effects.remove(ended.effect)
     this.name = ended.effect.name
     this.input = argumentsOfDone(ended)
+    this.isByUser = ended.effect.isByUser
   }
 
   encoded(): Uint8Array {

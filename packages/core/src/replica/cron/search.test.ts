@@ -16,6 +16,8 @@ const timer = (key: string, timeZone: string, expression = '0 2 * * *'): CronTim
   key,
   atMs: Number.POSITIVE_INFINITY,
   isTimeOfDay: true,
+  isByUser: false,
+  postponedMs: null,
   ttlMs: null,
   sequence: 1,
   command: new Uint8Array(),

@@ -18,6 +18,7 @@ function begin(handler: EffectHandler, leaseLeftMs: () => number): Attempt {
       avoid: [],
       token: 5,
       attemptsIfLost: 0,
+      isByUser: false,
       isStopped: false,
       lastError: null,
     },

@@ -62,7 +62,7 @@ test('a new lease of a process does not extend an attempt that was lost with the
     effects.offer(self as never, offer, nowMs)
     effects.assign(nowMs, () => ++token)
   }
-  effects.start({ key: 'a', name: 'run', input: encode('a'), labels: [], avoid: [] }, 0)
+  effects.start({ key: 'a', name: 'run', input: encode('a'), isByUser: false, labels: [], avoid: [] }, 0)
   assign(0)
   worker.applied()
   await Promise.resolve()
@@ -81,7 +81,7 @@ test('a lease is renewed even if the renewal becomes due during a check', () => 
   // Safety margins use up most of this lease. Less than 200 ms are left for work.
   const offer = { leaseMs: 8_000, effects: { run: { concurrency: 1, attemptsIfLost: 1 } } }
   effects.offer(self as never, { ...offer, labels: new Set<string>() }, 0)
-  effects.start({ key: 'a', name: 'run', input: encode('a'), labels: [], avoid: [] }, 0)
+  effects.start({ key: 'a', name: 'run', input: encode('a'), isByUser: false, labels: [], avoid: [] }, 0)
   effects.assign(0, () => 1)
   const work = new Map([['run', { handler: () => new Promise(() => {}), rules, concurrency: 1 }]])
   for (let beginMs = 0; beginMs < 200; beginMs++) {
@@ -114,7 +114,7 @@ test('the handler of an effect that is already stopped is not called', async () 
     { leaseMs: 15_000, effects: { run: { concurrency: 1, attemptsIfLost: 1 } }, labels },
     0,
   )
-  effects.start({ key: 'a', name: 'run', input: encode('a'), labels: [], avoid: [] }, 0)
+  effects.start({ key: 'a', name: 'run', input: encode('a'), isByUser: false, labels: [], avoid: [] }, 0)
   effects.assign(0, () => 1)
   effects.stop('a')
   // The worker sees the changes of a batch of entries at once.
