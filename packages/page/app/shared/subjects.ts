@@ -28,6 +28,9 @@ const byCode = new Map<string, readonly Subject[]>(
   Object.entries({
     'store-full': [{ title: 'Keys', names: ['keys'] }, ...toSubjects('settings', 'store.bytesMax')],
     'memory-full': toSubjects('settings', 'limits.stateBytesMax'),
+    'idempotency-full': toSubjects('settings', 'limits.stateBytesMax'),
+    'timers-late': [allNodes],
+    'timers-postponed': [{ title: 'State', names: ['state'] }],
     'share-full': toSubjects('settings', 'store.bytesPerClientMax'),
     'locks-full': [{ title: 'Locks', names: ['locks'] }, ...toSubjects('settings', 'locks.bytesMax')],
     restored: [{ title: 'Jobs', names: ['jobs'] }],

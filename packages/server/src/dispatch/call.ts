@@ -8,6 +8,7 @@ import { callerOf } from '../access/users.ts'
 import { RequestError, ServiceBug } from '../errors.ts'
 import type { CommandWindow, Sender } from '../overload/command-window.ts'
 import type { FairScheduler } from '../overload/fair-scheduler.ts'
+import { hasShare } from '../overload/limits.ts'
 import type { Call, QueryCall } from '../service/call.ts'
 import type { AnyOperation } from '../service/operation.ts'
 import type { PageEntry, PageInput } from '../service/pages.ts'
@@ -245,6 +246,7 @@ export class CommandCall extends ReadCall implements Call {
       // The request as the client sent it: a schema or the code may add another random value to each copy.
       fingerprint: checked === null ? undefined : [checked.name, name, checked.input.given],
       retryOn,
+      isOperator: !hasShare(this.identity),
     }
     // The code of the operation may fail without awaiting this command.
     this.progress = 'in-doubt'

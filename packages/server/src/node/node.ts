@@ -32,6 +32,7 @@ import { watchMemory } from '../admin/status/memory.ts'
 import { nameNodes } from '../admin/status/operator-messages.ts'
 import { recordReplica } from '../admin/status/replica-events.ts'
 import { Timeline } from '../admin/status/timeline.ts'
+import { createTimerCheck } from '../admin/status/timers.ts'
 import { findToleranceProblems } from '../admin/status/tolerance.ts'
 import { watchCredentials } from '../admin/tokens/expiry.ts'
 import { Audit } from '../dispatch/audit.ts'
@@ -326,6 +327,7 @@ async function open<M extends Machine>(
   await serve(new Dispatcher(services.all, dispatching))
   watchCredentials(service, endpoint)
   watchMemory(service)
+  service.addProblems(createTimerCheck(service.replica))
   settings.start()
   // End the reports before anything else closes. Otherwise, nodes that shut down together would report missing nodes.
   keep({ close: endReport })

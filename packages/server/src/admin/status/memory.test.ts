@@ -1,7 +1,10 @@
 import { defineMachine, MemoryNetwork } from '@quorate/core'
 import { test } from 'uvu'
-import { is, match } from 'uvu/assert'
+import { equal, is, match } from 'uvu/assert'
+import { z } from 'zod'
 import { waitUntil } from '../../../../../test/support/wait-until.ts'
+import { patientLimits } from '../../counter.test-support.ts'
+import { DevGroup } from '../../node/dev-group.ts'
 import { openNode } from '../../node/node.ts'
 import { defineService } from '../../service/define-service.ts'
 
@@ -9,7 +12,9 @@ const machine = defineMachine({
   name: 'text',
   version: 1,
   initial: () => ({ text: '' }),
+  inputs: { echo: z.int() },
   reducers: {
+    echo: (_, length) => 'x'.repeat(length),
     add(state, length: number) {
       state.text += 'x'.repeat(length)
     },
@@ -51,6 +56,41 @@ test('a problem precedes the rejections, and a higher limit ends them', async ()
   } finally {
     await close()
   }
+})
+
+test('clients that fill the room for idempotency keys are reported, and block no operator without prefixes', async () => {
+  const names = () => ({ things: 'a' })
+  const definition = defineService({
+    machine,
+    prefixKinds: ['things'],
+    commands: { echo: { role: 'client', names } },
+  })
+  await using group = await DevGroup.open(definition, { log: null, limits: patientLimits, insecure: false })
+  await group.createToken('ann', { role: 'client', token: 'ann' })
+  await group.createToken('team', { role: 'operator', token: 'team', prefixes: { things: ['a'] } })
+  await group.createToken('admin', { role: 'operator', token: 'admin' })
+  const { app, replica, service } = group.node(1)
+  let keys = 0
+  const echo = async (token: string, length = 1): Promise<number> => {
+    const headers = {
+      authorization: `Bearer ${token}`,
+      'content-type': 'application/json',
+      'idempotency-key': `${++keys}`,
+    }
+    return (await app.inject({ method: 'POST', url: '/commands/echo', headers, payload: `${length}` }))
+      .statusCode
+  }
+  const untilReported = (code: string) =>
+    waitUntil(async () => (await service.metrics.metrics()).includes(code))
+  replica.tune({ limits: { stateBytesMax: 20e6 } })
+  is(await echo('ann', 4_600_000), 200)
+  await untilReported('idempotency-nearly-full')
+  is(await echo('team', 400_000), 200)
+  await untilReported('idempotency-full')
+  equal([await echo('ann'), await echo('team'), await echo('admin')], [429, 429, 200])
+  replica.tune({ limits: { stateBytesMax: 50e6 } })
+  await waitUntil(() => replica.status.memory.bytesMax === 50e6)
+  is(await echo('ann'), 200)
 })
 
 test.run()

@@ -2,13 +2,16 @@
 
 import { formatBytes } from '@quorate/client/base'
 import type { StateMemory } from '@quorate/core'
-import { userShare } from '@quorate/core/internal'
+import { findPoolBytesMax, userShare } from '@quorate/core/internal'
 import { addGauges } from '../../service/metrics.ts'
 import type { FoundProblem } from '../../service/reports.ts'
 import type { ServiceNode } from '../../service/service-node.ts'
 
 /** The warning starts at this part of the limit, which is below `userShare`. */
 const nearlyFull = 0.7
+
+/** The same for a pool of idempotency keys. One client can fill only half of it. */
+const poolNearlyFull = 0.9
 
 export function watchMemory(node: Pick<ServiceNode, 'addProblems' | 'metrics' | 'replica'>): void {
   const read = (): StateMemory => node.replica.status.memory
@@ -18,6 +21,20 @@ export function watchMemory(node: Pick<ServiceNode, 'addProblems' | 'metrics' | 
     idempotency_bytes: ['Estimated memory of the idempotency keys', () => read().idempotencyBytes],
   })
   node.addProblems(() => checkMemory(read()))
+  node.addProblems(() => checkIdempotencyKeys(read()))
+}
+
+function* checkIdempotencyKeys({ idempotencyPools, bytesMax }: StateMemory): Generator<FoundProblem> {
+  const poolBytesMax = findPoolBytesMax(bytesMax)
+  for (const [pool, bytes] of Object.entries(idempotencyPools)) {
+    if (bytes < poolNearlyFull * poolBytesMax) continue
+    const isFull = bytes >= poolBytesMax
+    yield {
+      code: isFull ? 'idempotency-full' : 'idempotency-nearly-full',
+      message: `The idempotency keys of ${pool} take ${formatBytes(bytes)} of ${formatBytes(poolBytesMax)}. Their commands with new keys ${isFull ? 'are' : 'may be'} rejected`,
+      hint: 'Wait until keys expire, or restart each voter with a larger heap (NODE_OPTIONS=--max-old-space-size=MB). See the setting limits.stateBytesMax',
+    }
+  }
 }
 
 function checkMemory({ bytes, bytesMax }: StateMemory): FoundProblem[] {

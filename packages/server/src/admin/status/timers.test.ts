@@ -1,0 +1,62 @@
+import { defineMachine, MemoryNetwork } from '@quorate/core'
+import { test } from 'uvu'
+import { equal } from 'uvu/assert'
+import { waitUntil } from '../../../../../test/support/wait-until.ts'
+import { openNode } from '../../node/node.ts'
+import { defineService } from '../../service/define-service.ts'
+import { createTimerCheck } from './timers.ts'
+
+const machine = defineMachine({
+  name: 'reminders',
+  version: 1,
+  initial: () => ({ sent: 0 }),
+  limits: { effectsMax: 5 },
+  effects: { send: { done: (state) => void state.sent++ } },
+  timers: {
+    send: (_state, _, ctx) => void ctx.start(ctx.id(), 'send'),
+    lag: (_state, _, ctx) => ctx.schedule('lag', { afterMs: -5_000 }, 'lag'),
+  },
+  reducers: {
+    remind: (_state, _, ctx) => ctx.schedule(ctx.id(), { afterMs: 0 }, 'send'),
+    lag: (_state, _, ctx) => ctx.schedule('lag', { afterMs: 0 }, 'lag'),
+    cancel: (_state, _, ctx) => ctx.cancel('lag'),
+  },
+})
+
+test('late and postponed timers are problems until the hints are followed', async () => {
+  const transport = new MemoryNetwork({ nodes: [1] }).node(1)
+  const options = { group: 'reminders', transport, voters: [1], log: null }
+  const { replica, service, close } = await openNode(defineService({ machine }), options)
+  const untilReported = (expected: string) =>
+    waitUntil(async () => {
+      const codes = (await service.metrics.metrics()).match(/timers-\w+(?=".* 1$)/gm) ?? []
+      return codes.sort().join(' ') === expected
+    })
+  try {
+    const { submit } = replica.with({ caller: { name: 'user:ann', role: 'client' } })
+    for (let count = 0; count < 6; count++) await submit.remind()
+    await untilReported('timers-postponed')
+    equal(replica.status.timers, { lateMs: 0, postponed: 2 })
+    await submit.lag()
+    await untilReported('timers-late timers-postponed')
+    await submit.cancel()
+    replica.perform({ send() {} })
+    await waitUntil(() => replica.state.sent === 6)
+    await untilReported('')
+  } finally {
+    await close()
+  }
+})
+
+test('timers that are late only briefly are no problem', () => {
+  const status = { nowMs: 0, timers: { lateMs: 0, postponed: 0 } }
+  const check = createTimerCheck({ status })
+  const counts = [9_000, 9_000, 0, 2_000, 2_000, 2_000, 1_999].map((lateMs) => {
+    status.nowMs += 1_000
+    status.timers.lateMs = lateMs
+    return [...check()].length
+  })
+  equal(counts, [0, 0, 0, 0, 0, 1, 0])
+})
+
+test.run()
