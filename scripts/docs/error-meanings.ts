@@ -114,5 +114,8 @@ export const clientMeanings: Readonly<Record<string, string>> = {
   'stale-token': '`Fence` has seen a higher token, so a later holder has the lock. Stop the work.',
   timeout: 'The lock was not free within `waitMs`.',
   unavailable: 'No node could respond within `deadlineMs`, or the client was closed.',
+  'login-ended':
+    '`setToken` was called while the call was open. The `outcome` says whether a command may have been applied.',
+  unauthorized: 'The client is signed out, because its token is `null`. Log in with `setToken`.',
   'unexpected-response': 'The response does not come from the service, or the service has a bug.',
 }

@@ -11,6 +11,7 @@ import {
   type ServiceTypes,
 } from './base/calls.ts'
 import { type Live, type LiveResult, LiveValues } from './base/live.ts'
+import { Login, type TokenSource } from './base/login.ts'
 import { Nodes, type NodesOptions } from './base/nodes.ts'
 import type { Stream, StreamOptions, WatchOptions } from './base/watches.ts'
 import type { AdminOperations } from './types.ts'
@@ -46,7 +47,13 @@ type Lists<All> = {
     : never
 }
 
-export interface ConnectOptions extends NodesOptions {
+export interface ConnectOptions extends Omit<NodesOptions, 'token'> {
+  /**
+   * The first login. The client calls a function before its first request, and again when a node rejects the token. If it
+   * throws, the call is retried until its deadline. If it returns `null`, the client is signed out until `setToken`. All
+   * its tokens must belong to one identity: change the user with `setToken`.
+   */
+  readonly token?: TokenSource
   /** The `namespace` of the service. Default: none. */
   readonly namespace?: string
 }
@@ -111,6 +118,15 @@ export interface Connection<Service extends TypedService>
    * @throws the signal's reason
    */
   sync(options?: SignalOptions): Promise<void>
+  /**
+   * Replaces the login. Live values are empty when this returns, and then start again. Open calls, lists, watches and
+   * events fail with `login-ended`. A command is never repeated under the new login, and its `outcome` may be `unknown`.
+   * A closed client stays closed.
+   *
+   * @param token as the option `token`. With `null`, calls fail immediately with `unauthorized`
+   * @throws {TypeError} the token cannot be sent. The client is then signed out
+   */
+  setToken(token: TokenSource): void
   /** Closes the connections. Calls and watches that are still open fail with `unavailable`. */
   close(): Promise<void>
 }
@@ -141,13 +157,17 @@ export function connect<Service extends TypedService>(
   urls: string | readonly string[],
   { namespace, ...options }: ConnectOptions = {},
 ): Connection<Service> {
-  const nodes = new Nodes([urls].flat(), options, defaultDeadlineMs)
-  const close = async (): Promise<void> => nodes.close()
+  const login = new Login(
+    (token) => new Nodes([urls].flat(), { ...options, token }, defaultDeadlineMs),
+    options.token,
+  )
+  const close = async (): Promise<void> => login.close()
   return {
-    ...connectThrough<TypesOf<Service>>(nodes, namespace),
-    part: (name) => connectThrough(nodes, name),
-    admin: connectAdmin(nodes),
-    sync: (options) => LiveValues.of(nodes).sync(options),
+    ...createClient<TypesOf<Service>>(login, namespace),
+    part: (name) => createClient(login, name),
+    admin: createClient(login, 'admin', { isStateless: true }),
+    sync: (options) => LiveValues.of(login.nodes).sync(options),
+    setToken: (token) => login.replace(token),
     close,
     [Symbol.asyncDispose]: close,
   }
@@ -163,14 +183,26 @@ export function connectThrough<Types extends Operations>(
   namespace: string | undefined,
   options?: ServiceCallsOptions,
 ): ServiceClient<Types> {
-  const calls = new ServiceCalls(nodes, namespace, options)
+  return createClient({ nodes }, namespace, options)
+}
+
+function createClient<Types extends Operations>(
+  login: Pick<Login, 'nodes'>,
+  namespace: string | undefined,
+  options?: ServiceCallsOptions,
+): ServiceClient<Types> {
+  let calls: ServiceCalls | undefined
+  const current = (): ServiceCalls => {
+    if (calls?.nodes !== login.nodes) calls = new ServiceCalls(login.nodes, namespace, options)
+    return calls
+  }
   const client = {
-    submit: byName(calls.submit.bind(calls)),
-    query: byName(calls.query.bind(calls)),
-    list: byName(calls.list.bind(calls)),
-    watch: byName(calls.watch.bind(calls)),
-    live: byName(calls.live.bind(calls)),
-    events: calls.events.bind(calls),
+    submit: byName((...call) => current().submit(...call)),
+    query: byName((...call) => current().query(...call)),
+    list: byName((...call) => current().list(...call)),
+    watch: byName((...call) => current().watch(...call)),
+    live: byName((name, input) => current().live(name, input)),
+    events: (given?: StreamOptions) => current().events(given),
     isRejection: (error: unknown, code?: string): error is ServiceRejection =>
       error instanceof ServiceRejection && error.code === (code ?? error.code),
   }

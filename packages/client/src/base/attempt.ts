@@ -44,6 +44,9 @@ export interface Timeouts {
 /** The outcome of an attempt whose node has fallen silent. The attempt continues until it is aborted. */
 export class Silence extends NoResponse {}
 
+/** The outcome of an attempt that a healthy node has cancelled, because it must check the credential again. */
+export class Interruption extends NoResponse {}
+
 /** A call with `holdMs` waits up to this much longer between two probes. Thousands of clients may be waiting. */
 const holdProbeMs = 5_000
 

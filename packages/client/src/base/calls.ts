@@ -1,6 +1,6 @@
 // Calls the operations of a service by their names. `connect` and the clients of our services are built on this.
 
-import { checkSignalOption } from './abort.ts'
+import { checkSignalOption, throwIfAborted } from './abort.ts'
 import { checkDuration } from './encode.ts'
 import { errorOf, failureOf, resultOf, ServiceError } from './errors.ts'
 import { type FollowOptions, follow } from './event-stream.ts'
@@ -154,7 +154,11 @@ export class ServiceCalls<Types extends Operations = Record<Kind, AnyCalls>> {
     input: InputOf<Types['queries'][Name]>,
     options?: QueryOptions & RetryOptions,
   ): AsyncGenerator<ResultOf<Types['queries'][Name]> extends Page<infer Item> ? Item : never, void> {
-    for await (const page of this.pages(name, input, options)) yield* (page as Page<never>).items
+    for await (const page of this.pages(name, input, options))
+      for (const item of (page as Page<never>).items) {
+        throwIfAborted(this.nodes.closed)
+        yield item
+      }
   }
 
   /**

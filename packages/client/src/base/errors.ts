@@ -17,6 +17,7 @@ export class ServiceError extends Error {
    *
    * - `unavailable`: no node could respond in time.
    * - `unauthorized`, `forbidden`, `bad-request`: the token or the request is wrong.
+   * - `login-ended`: `setToken` was called while the call was open.
    * - `unexpected-response`: the response does not come from the service, or the service has a bug.
    */
   readonly code: string

@@ -22,7 +22,7 @@ export interface ServiceEvent {
 }
 
 /** `untilMs` applies to the start. Once there was a stream, a caller must not fail because a node restarts or dies. */
-export interface FollowOptions extends Pick<Policy, 'signal' | 'untilMs' | 'movesOn'> {
+export interface FollowOptions extends Pick<Policy, 'signal' | 'untilMs' | 'movesOn' | 'onFailure'> {
   /** True if this stream continues an earlier one. It then waits for room from its first attempt on. */
   readonly hasStarted?: boolean
 }
@@ -77,6 +77,7 @@ export async function* follow(
     const response = await nodes.ask(next, { ...policy, judge })
     const { node, channel, stream } = response
     if (waitsForRoom(response)) {
+      options.onFailure?.()
       yield { event: 'missed', data: {}, id: undefined, node }
       await pause(roomRetryMs - (performance.now() % roomRetryMs), { signal })
       if (performance.now() - movedAtMs >= roomMoveMs) {
@@ -89,15 +90,24 @@ export async function* follow(
     if (stream === undefined) throw errorOf(response)
     hasStarted = true
     let [isFirst, hasMajority] = [true, true]
+    let isInterrupted = false
     for await (const { event = 'message', data, id } of parseEvents(stream)) {
       // This node has lost its majority. Another node may have one.
       hasMajority = event !== 'no-quorum'
-      if (!hasMajority) break
+      isInterrupted = event === 'reauthenticate'
+      if (!hasMajority || isInterrupted) break
       if (event === 'failed') throw failedStream(JSON.parse(data))
       yield { event, data: JSON.parse(data), id, node }
       isFirst = event === 'open'
     }
     throwIfAborted(signal)
+    throwIfAborted(nodes.closed)
+    if (isInterrupted) {
+      // The node and the connection are healthy. The next request refreshes the token if the node rejects it.
+      policy = { ...policy, untilMs: Number.POSITIVE_INFINITY }
+      continue
+    }
+    options.onFailure?.()
     channel?.retire()
     // If the current node has rejected this stream, it would send the next one to the same node again.
     policy = {

@@ -2,14 +2,14 @@
 
 import { pause } from '@quorate/lease/internal'
 import { checkSignalOption, type SignalOptions, throwIfAborted } from './abort.ts'
-import { ServiceError } from './errors.ts'
+import { inDoubt, ServiceError } from './errors.ts'
 import type { Nodes } from './nodes.ts'
 import type { Request } from './request.ts'
 import { SortedRows } from './sorted-rows.ts'
 import type { Codec } from './values.ts'
 import { type Batch, type Change, hasRows, readBatches } from './watches.ts'
 
-/** The current result of a watch. In React: `useSyncExternalStore(live.subscribe, live.getSnapshot)`. */
+/** The current result of a watch. Its three functions are the arguments of React's `useSyncExternalStore`. */
 export interface Live<Value> {
   /**
    * Calls `listener` after each change of the snapshot, until the returned function is called. The first subscriber
@@ -18,6 +18,8 @@ export interface Live<Value> {
   readonly subscribe: (listener: () => void) => () => void
   /** Returns the same object until something changes. */
   readonly getSnapshot: () => LiveSnapshot<Value>
+  /** Returns the snapshot before the first result, for server rendering and hydration. */
+  readonly getServerSnapshot: () => LiveSnapshot<Value>
 }
 
 /** The state of a live value at one moment. Do not change it: all subscribers share it. */
@@ -26,7 +28,8 @@ export interface LiveSnapshot<Value> {
   readonly value: Value | undefined
   /**
    * True while a node sends the changes. False if the connection is lost or has been silent for `silenceMs`, or if the
-   * node has no majority. `value` is then the last known one.
+   * node has no majority. `value` is then the last known one. It stays true while the token is refreshed, for at most
+   * `silenceMs`.
    */
   readonly isLive: boolean
   /** The reason why the service has rejected the watch. The client tries again, at least every 30 s. */
@@ -51,7 +54,7 @@ const instances = new WeakMap<Nodes, LiveValues>()
 
 /** The live values of one client. */
 export class LiveValues {
-  readonly #nodes: Nodes
+  #nodes: Nodes
   /** The references are weak, because a render may ask for a value and never subscribe to it. */
   readonly #byRequest = new Map<string, WeakRef<LiveValue>>()
   readonly #collected = new FinalizationRegistry<string>((key) => {
@@ -60,12 +63,27 @@ export class LiveValues {
   readonly #subscribed = new Set<LiveValue>()
 
   static of(nodes: Nodes): LiveValues {
-    if (!instances.has(nodes)) instances.set(nodes, new LiveValues(nodes))
-    return instances.get(nodes) as LiveValues
+    return instances.get(nodes) ?? new LiveValues(nodes)
   }
 
   private constructor(nodes: Nodes) {
     this.#nodes = nodes
+    this.#attach(nodes)
+  }
+
+  /** Clears all values, and starts them again with the nodes of the next login. */
+  moveTo(nodes: Nodes): void {
+    this.#nodes = nodes
+    this.#attach(nodes)
+    const values = [...this.#subscribed]
+    // A listener may read any value. So all are cleared before the first one is called.
+    for (const value of values) value.clear()
+    for (const value of values) value.open()
+    for (const value of values) value.notify()
+  }
+
+  #attach(nodes: Nodes): void {
+    instances.set(nodes, this)
     nodes.closed.addEventListener('abort', () => {
       // This also stops the timers of values that wait after an error.
       for (const value of this.#subscribed) value.open()
@@ -77,7 +95,7 @@ export class LiveValues {
     const key = JSON.stringify([request.path, JSON.parse(`[${request.body}]`, sortFields), codec.mediaType])
     const known = this.#byRequest.get(key)?.deref()
     if (known !== undefined) return known
-    const value = new LiveValue({ nodes: this.#nodes, codec, request, subscribed: this.#subscribed })
+    const value = new LiveValue({ getNodes: () => this.#nodes, codec, request, subscribed: this.#subscribed })
     this.#byRequest.set(key, new WeakRef(value))
     this.#collected.register(value, key)
     return value
@@ -98,14 +116,15 @@ export class LiveValues {
     ])
     end.abort()
     throwIfAborted(signal)
-    if (nodes.closed.aborted) throw new ServiceError('unavailable', 'The client was closed')
+    if (nodes.closed.aborted) throw inDoubt(nodes.closed.reason)
     if (!isSynced)
       throw new ServiceError('unavailable', `No node has updated the live values. ${nodes.problems}`)
   }
 }
 
 interface LiveSource {
-  readonly nodes: Nodes
+  /** Returns the nodes of the current login. */
+  readonly getNodes: () => Nodes
   readonly codec: Codec
   readonly request: Request
   /** Contains the value while it has subscribers. */
@@ -133,6 +152,8 @@ class LiveValue implements Live<unknown> {
   }
 
   readonly getSnapshot = (): LiveSnapshot<unknown> => this.#snapshot
+
+  readonly getServerSnapshot = (): LiveSnapshot<unknown> => empty
 
   readonly subscribe = (listener: () => void): (() => void) => {
     const { subscribed } = this.#source
@@ -166,6 +187,11 @@ class LiveValue implements Live<unknown> {
 
   #close(): void {
     this.#source.subscribed.delete(this)
+    this.clear()
+  }
+
+  /** Closes the stream, and forgets its result and position. Calls no listener. */
+  clear(): void {
     this.#stream.abort()
     this.#snapshot = empty
     this.#position = undefined
@@ -174,17 +200,16 @@ class LiveValue implements Live<unknown> {
   }
 
   async #read(signal: AbortSignal): Promise<void> {
-    const { nodes, codec, request } = this.#source
+    const { getNodes, codec, request } = this.#source
+    const nodes = getNodes()
     const markLost = (): void => {
       if (!signal.aborted) this.#publish({ ...this.#snapshot, isLive: false })
     }
-    // After `sync`, the value stays live while the stream opens again, but not for longer than a stream may be silent.
-    const timer = setTimeout(markLost, nodes.silenceMs)
-    let requests = 0
+    let timer: ReturnType<typeof setTimeout> | undefined
     const next = (position: string | undefined): Request => {
       this.#served = [...(this.#served ?? []), ...this.#waiting.splice(0)]
-      // Only a lost stream or a failed attempt leads to a further request.
-      if (requests++ > 0) markLost()
+      // The value stays live while `sync` or a new token reopens its stream, but not for longer than a stream may be silent.
+      timer ??= setTimeout(markLost, nodes.silenceMs)
       return { ...request, call: { ...request.call, position } }
     }
     const options = {
@@ -193,12 +218,14 @@ class LiveValue implements Live<unknown> {
       hasStarted: this.#position !== undefined,
       untilMs: Number.POSITIVE_INFINITY,
       movesOn: true,
+      onFailure: markLost,
     }
     try {
-      for await (const batch of readBatches(this.#source, next, options)) {
+      for await (const batch of readBatches({ nodes, codec }, next, options)) {
         throwIfAborted(signal)
         if (batch === null) continue
         clearTimeout(timer)
+        timer = undefined
         const value = applyBatch(this.#snapshot.value, batch, codec)
         this.#retryMs = retryMs.first
         this.#accept({ value, isLive: true, error: undefined, url: batch.url }, batch.position)
@@ -229,6 +256,10 @@ class LiveValue implements Live<unknown> {
     const fields = Object.keys(snapshot) as (keyof typeof snapshot)[]
     if (fields.every((name) => Object.is(snapshot[name], this.#snapshot[name]))) return
     this.#snapshot = snapshot
+    this.notify()
+  }
+
+  notify(): void {
     for (const listener of this.#listeners)
       try {
         listener()

@@ -44,7 +44,8 @@ export type ClientHead =
 
 export type NodeHead =
   | readonly [type: 'response', id: number, status: number]
-  | readonly [type: 'stream' | 'part' | 'end', id: number]
+  | readonly [type: 'stream' | 'part', id: number]
+  | readonly [type: 'end', id: number, status?: 401]
   | readonly [type: 'pong' | 'closing']
 
 export const formatMessage = (head: ClientHead | NodeHead, body = ''): string =>

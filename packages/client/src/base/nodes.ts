@@ -3,10 +3,19 @@
 
 import { pause } from '@quorate/lease/internal'
 import { checkSignalOption } from './abort.ts'
-import { type Channel, Silence, type Timeouts } from './attempt.ts'
+import { type Channel, Interruption, Silence, type Timeouts } from './attempt.ts'
 import { Credentials } from './credentials.ts'
 import { checkDuration } from './encode.ts'
-import { decideOutcome, describe, errorOf, hasResult, inDoubt, isFromNode, isUnavailable } from './errors.ts'
+import {
+  decideOutcome,
+  describe,
+  errorOf,
+  hasResult,
+  inDoubt,
+  isFromNode,
+  isUnavailable,
+  ServiceError,
+} from './errors.ts'
 import { defaultSilenceMs, Node, type NodeOptions } from './node.ts'
 import type { NodeResponse, Outcome, Request } from './request.ts'
 import { type Ended, Retries } from './retries.ts'
@@ -39,6 +48,8 @@ export interface Policy extends RetryOptions, Pick<Timeouts, 'isUrgent' | 'moves
   readonly outcome?: Outcome
   /** Decides what follows a node's rejection: by default, `done`. `again` asks the same node immediately. */
   readonly judge?: (rejection: FinalResponse) => 'done' | 'again' | 'elsewhere'
+  /** Called whenever a node has failed to serve the request. The refresh of a token is no failure. */
+  readonly onFailure?: () => void
 }
 
 /** The response with which `Nodes.ask` ends. */
@@ -169,12 +180,12 @@ export class Nodes {
       for (;;) {
         // The reason may be the rejection of another command, such as that which has ended a session.
         if (signal?.aborted) throw outcome === 'unknown' ? inDoubt(signal.reason) : signal.reason
-        if (this.closed.aborted) throw (retries ?? new Retries()).toError('The client was closed', outcome)
+        if (this.closed.aborted) throw (retries ?? new Retries()).toError(this.closed.reason, outcome)
         const ended = await this.#attempt(request, policy, endMs, retries)
         outcome = decideOutcome(ended.result, outcome, hasKey(request))
         const response = this.#accept(ended, outcome)
-        const verdict =
-          response && (hasResult(response) || response.stream ? 'done' : (policy.judge?.(response) ?? 'done'))
+        const isInterrupted = ended.result instanceof Interruption && performance.now() < endMs
+        const verdict = isInterrupted ? 'again' : response && judge(response, policy)
         const isRenewed = verdict !== 'again' && !retries?.hasRenewed && renewCredentials(ended)
         if (verdict === 'done' && !isRenewed) return response as FinalResponse
         retries ??= new Retries()
@@ -251,6 +262,7 @@ export class Nodes {
     if (!(result instanceof NoResponse)) attempt.flight?.channel.retire()
     if (isSentOn || retries.next !== null) retries.next = this.#after(node) ?? null
     if (!isSentOn) this.leave(node, result instanceof NoResponse ? result.message : describe(result))
+    policy.onFailure?.()
     return retries.count / urls
   }
 
@@ -271,7 +283,10 @@ export class Nodes {
     const [foreign] = retries.foreign.values()
     if (foreign !== undefined && (!this.#hasMetNode || isDenial(foreign)))
       throw errorOf({ ...foreign, outcome })
-    throw retries.toError(`No node could respond. ${this.problems}`, outcome)
+    throw retries.toError(
+      { code: 'unavailable', message: `No node could respond. ${this.problems}` },
+      outcome,
+    )
   }
 
   /** Pauses after each round. */
@@ -294,13 +309,18 @@ export class Nodes {
     return [...this.#problems].map(([{ url }, problem]) => `${url}: ${problem}`).join('; ')
   }
 
-  /** Fires when the client is closed. */
+  /** Fires when the client is closed, or its login ends. The reason is a `ServiceError`. */
   get closed(): AbortSignal {
     return this.#closing.signal
   }
 
   close(): void {
-    this.#closing.abort()
+    this.end(new ServiceError('unavailable', 'The client was closed', { outcome: 'unapplied' }))
+  }
+
+  /** Closes the connections. Open and later calls fail with the reason's code and message, each with its own outcome. */
+  end(reason: ServiceError): void {
+    this.#closing.abort(reason)
     for (const node of this.#given) node.close()
   }
 
@@ -313,6 +333,9 @@ export class Nodes {
     node.abandon()
   }
 }
+
+const judge = (response: FinalResponse, policy: Policy): 'done' | 'again' | 'elsewhere' =>
+  hasResult(response) || response.stream ? 'done' : (policy.judge?.(response) ?? 'done')
 
 const hasKey = ({ call }: Request): boolean => (call?.client ?? call?.key) !== undefined
 

@@ -75,8 +75,8 @@ export class Retries {
     })
   }
 
-  toError(message: string, outcome: Outcome): ServiceError {
-    return new ServiceError('unavailable', message, {
+  toError({ code, message }: Pick<ServiceError, 'code' | 'message'>, outcome: Outcome): ServiceError {
+    return new ServiceError(code, message, {
       outcome,
       ...(this.#rejection && { cause: this.#rejection }),
     })

@@ -68,13 +68,14 @@ export interface Source {
 }
 
 export const watch = (source: Source, input: unknown, options: WatchOptions = {}): Stream<unknown> =>
-  toStream((signal) => readWatch(source, input, options, signal), options)
+  toStream(source, (signal) => readWatch(source, input, options, signal), options)
 
 export const events = (source: Source, options: StreamOptions = {}): Stream<unknown> =>
-  toStream((signal) => readEvents(source, signal), options)
+  toStream(source, (signal) => readEvents(source, signal), options)
 
 /** @param read yields one extra value first, when the stream has started */
 function toStream<Value>(
+  { nodes }: Source,
   read: (signal: AbortSignal) => AsyncGenerator<Value, void>,
   options: StreamOptions,
 ): Stream<Value> {
@@ -87,7 +88,11 @@ function toStream<Value>(
     throwIfAborted(given)
     given?.addEventListener('abort', forward)
     try {
-      yield* read(stop.signal)
+      for await (const value of read(stop.signal)) {
+        // Values that have already arrived must not outlive their login.
+        throwIfAborted(nodes.closed)
+        yield value
+      }
     } catch (error) {
       if (given?.aborted || !stop.signal.aborted) throw error
     } finally {

@@ -1,7 +1,7 @@
 // One WebSocket to a node. It carries any number of calls and streams, and is never reopened.
 
 import { TransientMap } from '@quorate/lease/internal'
-import type { Attempt, Channel, Flight } from './attempt.ts'
+import { type Attempt, type Channel, type Flight, Interruption } from './attempt.ts'
 import { isUnavailable } from './errors.ts'
 import { parseJson } from './json.ts'
 import {
@@ -203,7 +203,8 @@ export class WebSocketChannel implements Channel {
     } else if (type === 'stream') {
       call.wake = () => {}
       call.attempt.startStream(url, this.#read(call))
-    } else if (type === 'end') this.#end(call, 'the node has cancelled the call')
+    } else if (type === 'end')
+      this.#end(call, 'the node has cancelled the call', status === 401 ? Interruption : NoResponse)
     else if (call.wake === null) call.attempt.noteProgress()
     else call.wake()
   }
@@ -227,9 +228,9 @@ export class WebSocketChannel implements Channel {
   }
 
   /** Ends a stream, or a call that has no response. */
-  #end(call: OpenCall, reason: string): void {
+  #end(call: OpenCall, reason: string, Kind = NoResponse): void {
     this.#remove(call)
-    if (call.wake === null) call.attempt.settle(new NoResponse(reason, call.isSent))
+    if (call.wake === null) call.attempt.settle(new Kind(reason, call.isSent))
     else call.wake()
   }
 
