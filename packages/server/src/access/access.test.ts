@@ -163,8 +163,8 @@ async function keepOpen(group: CounterGroup, nodeid: number, name: string) {
   await waitUntil(isOpen)
   const cut = responses.then((all) =>
     equal(
-      all.map(({ status }) => status),
-      ['rejected', 'rejected'],
+      all.map((each) => (each.status === 'rejected' ? 'cut' : `${each.value}`.split('\n\n').at(-2))),
+      ['event: reauthenticate\ndata: {}', 'cut'],
     ),
   )
   return { isOpen, cut }

@@ -7,8 +7,12 @@ import { TransientMap } from '@quorate/client/base'
 import type { Replica } from '@quorate/core'
 import { QuorateError } from '@quorate/core'
 import { RequestError } from '../errors.ts'
+import { nameAdmitted } from '../overload/clients.ts'
+import type { FairScheduler } from '../overload/fair-scheduler.ts'
+import type { Log } from '../overload/log-limits.ts'
 import type { Identities } from './identities.ts'
 import { allPermissions, type Credential, hasExpired } from './identities.ts'
+import { authenticateAgain, takeDue, UserLogin } from './logins.ts'
 import { hashCertificate, hashToken, tokenPrefix } from './tokens.ts'
 import type { UserSource } from './users.ts'
 import { findUser } from './users.ts'
@@ -82,6 +86,14 @@ interface AdmissionOptions {
   readonly insecure: boolean
   /** True if a service has users. Their tokens then never count as an operator's, even if the node is insecure. */
   readonly hasUsers: boolean
+  readonly scheduler: FairScheduler
+  /** Gets the errors of `authenticate` that reach no client. */
+  readonly log: Log
+}
+
+interface OpenResponse extends Pick<Admitted, 'checkAgain'> {
+  /** `undefined` for an identity of the group. */
+  readonly login: UserLogin | undefined
 }
 
 /** Decides who a client is, for all protocols of a node. */
@@ -90,12 +102,15 @@ export class Admission {
   readonly #node: AdmissionHost
   readonly #options: AdmissionOptions
   /** The responses that are not complete yet: streams, long polls, and reads that wait for this node to catch up. */
-  readonly #open = new TransientMap<(denial: RequestError) => void, Admitted['checkAgain']>()
+  readonly #open = new TransientMap<(denial: RequestError) => void, OpenResponse>()
 
   constructor(node: AdmissionHost, options: AdmissionOptions) {
     this.#node = node
     this.#options = options
-    const timer = setInterval(() => this.#endInvalid(), expiryCheckMs).unref()
+    const timer = setInterval(() => {
+      this.#endInvalid()
+      this.#authenticateDue()
+    }, expiryCheckMs).unref()
     const stopListening = node.replica.on('metadata', () => this.#endInvalid())
     this.close = () => {
       clearInterval(timer)
@@ -140,21 +155,29 @@ export class Admission {
   async #admitUser(sources: readonly UserSource[], token: string): Promise<Admitted | null> {
     const identity = await findUser(sources, token)
     if (identity === null) return null
-    const { expiresAtMs = Number.POSITIVE_INFINITY } = identity.user
-    const checkAgain = () => (Date.now() < expiresAtMs ? undefined : unauthorized('The token has expired'))
-    return this.#watched({ identity, isDeliberate: true, checkAgain })
+    const login = new UserLogin(token, identity)
+    const checkAgain = () => (login.problem === undefined ? undefined : unauthorized(login.problem))
+    return this.#watched({ identity, isDeliberate: true, checkAgain }, login)
   }
 
-  #watched(admitted: Omit<Admitted, 'watch'>): Admitted {
+  #watched(admitted: Omit<Admitted, 'watch'>, login?: UserLogin): Admitted {
     const watch: Admitted['watch'] = (end) => {
-      this.#open.set(end, admitted.checkAgain)
+      this.#open.set(end, { checkAgain: admitted.checkAgain, login })
       return () => void this.#open.delete(end)
     }
     return { ...admitted, watch }
   }
 
+  #authenticateDue(): void {
+    const { scheduler, log } = this.#options
+    for (const group of takeDue([...this.#open.values()].flatMap(({ login }) => login ?? [])))
+      scheduler.run(nameAdmitted(group[0].identity, undefined), 'begin', () => {
+        authenticateAgain(group).catch((bug) => log.error(bug))
+      })
+  }
+
   #endInvalid(): void {
-    for (const [end, checkAgain] of this.#open) {
+    for (const [end, { checkAgain }] of this.#open) {
       const denial = checkAgain()
       if (denial === undefined) continue
       this.#open.delete(end)

@@ -16,7 +16,12 @@ export interface User {
   readonly expiresAtMs?: number | undefined
 }
 
-/** Checks a bearer token that is not one of the group's. Returns `null` if the token is not valid. */
+/**
+ * Checks a bearer token that is not one of the group's. Returns `null` if the token is not valid.
+ *
+ * While a token has open streams or waits, their node checks it again every 10 s. `null` closes them, and another name or other
+ * claims restart them. If the function throws, they continue until `expiresAtMs`.
+ */
 export type Authenticate = (token: string) => User | null | Promise<User | null>
 
 /** One version of a service that has users. */
@@ -54,7 +59,8 @@ export async function findUser(sources: readonly UserSource[], token: string): P
   return null
 }
 
-async function askService(source: UserSource, token: string): Promise<UserIdentity | null> {
+/** @throws {ServiceBug} `authenticate-failed` */
+export async function askService(source: UserSource, token: string): Promise<UserIdentity | null> {
   const { namespace, authenticate } = source
   try {
     const found = await authenticate(token)

@@ -94,6 +94,22 @@ export class EventStreams {
   }
 }
 
+/** Time that a client has to read the end of an interrupted stream, in milliseconds. */
+const interruptMs = 1_000
+
+/**
+ * Ends a response whose credential no longer counts. A stream gets the last event `reauthenticate`, from which its client
+ * learns that the node has not failed.
+ *
+ * @param result the result of the call, if it has one yet
+ * @param cut closes the response. It may be called after the response has ended
+ */
+export function interrupt(result: unknown, cut: () => void): void {
+  if (!(result instanceof EventStream)) return void cut()
+  result.finish(eventText('reauthenticate', {}))
+  setTimeout(cut, interruptMs).unref()
+}
+
 /** While the client has this many unread bytes, the node writes no more events. */
 const unreadMax = 16 * 1024
 
@@ -144,8 +160,10 @@ class EventStream extends Readable {
     this.#cleanups = [() => clearInterval(heartbeats), () => stopListening?.()]
   }
 
-  finish(): void {
+  finish(lastEvent?: string): void {
+    if (this.#isFinished) return
     this.#isFinished = true
+    if (lastEvent !== undefined) this.push(lastEvent)
     this.push(null)
   }
 

@@ -302,7 +302,9 @@ async function open<M extends Machine>(
   const failures = new Failures(limitErrors(host.log), hasMajority, options.showsBugs)
   const dispatching = { ...shared, failures, polls, streams }
   const hasUsers = mounts.some(({ versions }) => versions.some(({ authenticate }) => authenticate))
-  const admission = keep(new Admission(service, { insecure: options.insecure ?? false, hasUsers }))
+  const admission = keep(
+    new Admission(service, { insecure: options.insecure ?? false, hasUsers, scheduler, log: failures.log }),
+  )
   const { app, endpoint, serve } = await openApp(service, {
     ...options,
     ...dispatching,

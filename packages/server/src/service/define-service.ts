@@ -38,7 +38,8 @@ export interface PlainOptions<M extends Machine, Events, Kinds extends string> {
   readonly prefixKinds?: readonly Kinds[]
   /**
    * Admits the service's own users, whose tokens the group does not know. A user has the role `client` for the operations
-   * of this definition, and reaches nothing else. Default: there are no such users.
+   * of this definition, and reaches nothing else. Open streams and waits are authenticated again every 10 s.
+   * Default: there are no such users.
    */
   readonly authenticate?: Authenticate
   /** Handlers of the machine's effects, as for `replica.perform`. */

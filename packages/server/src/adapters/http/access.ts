@@ -3,6 +3,7 @@
 
 import type { ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
+import type { Readable } from 'node:stream'
 import type { Identity } from '@quorate/client'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import type { Admission, Admitted } from '../../access/admission.ts'
@@ -14,6 +15,7 @@ import { checkRule } from '../../access/rules.ts'
 import type { UserSource } from '../../access/users.ts'
 import type { Audit, AuditedRequest, AuditRule, AuditTrail } from '../../dispatch/audit.ts'
 import { findAuditRule, pick, urlLengthMax } from '../../dispatch/audit.ts'
+import { interrupt } from '../../dispatch/event-streams.ts'
 import type { Target } from '../../dispatch/services.ts'
 import { RequestError } from '../../errors.ts'
 import type { Endpoint } from '../tls/endpoint.ts'
@@ -26,6 +28,8 @@ declare module 'fastify' {
     /** Missing if the route needs no token. */
     identity: Identity
     admitted: Admitted | undefined
+    /** The response of a watch, once it has opened. */
+    eventStream: Readable | undefined
     /** True once the call has left the hooks of HTTP: see `dispatchedAudit`. */
     isDispatched: boolean
   }
@@ -68,6 +72,7 @@ export const allow = (role: Role | null, prefixes?: PrefixRule): { readonly conf
 export function authenticate(app: FastifyInstance, admission: Admission, names: OwnNames): void {
   app.decorateRequest('identity')
   app.decorateRequest('admitted')
+  app.decorateRequest('eventStream')
   // A client can delay its request until after a revocation: it can hold back the body, or send it behind a long poll.
   // The hooks of a route follow those of the application, in which a request waits for its turn.
   app.addHook('onRoute', (route) => {
@@ -88,7 +93,7 @@ export function authenticate(app: FastifyInstance, admission: Admission, names: 
     admission
       .admit(socket, readToken(headers.authorization), method !== 'GET' && !isSafe, findUserSources)
       .then((admitted) => {
-        if (!survivesCredential && !socket.destroyed) closeWithCredential(socket, response, admitted)
+        if (!survivesCredential && !socket.destroyed) closeWithCredential(request, response, admitted)
         const denial = admitted.isDeliberate ? null : denialOfForeignPage(request.raw, names)
         if (denial !== null) throw new RequestError(403, 'forbidden', denial)
         request.admitted = admitted
@@ -99,9 +104,10 @@ export function authenticate(app: FastifyInstance, admission: Admission, names: 
   })
 }
 
-function closeWithCredential(socket: Socket, response: ServerResponse, { watch }: Admitted): void {
+function closeWithCredential(request: FastifyRequest, response: ServerResponse, { watch }: Admitted): void {
   if (watch === undefined) return
-  const stop = watch(() => response.destroy())
+  const { socket } = request
+  const stop = watch(() => interrupt(request.eventStream, () => response.destroy()))
   response.once('close', stop)
   if (response.socket !== null) return
   // A pipelined response does not close if its connection ends before its turn.

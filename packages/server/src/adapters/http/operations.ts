@@ -59,5 +59,6 @@ async function respond(dispatcher: Dispatcher, target: Target, reply: FastifyRep
   }
   // Without the empty stream, Fastify would send `content-length: 0`.
   const result = kind === 'watches' && request.method === 'HEAD' ? Readable.from([]) : await run()
+  if (result instanceof Readable) request.eventStream = result
   return (kind === 'watches' ? reply.headers(streamHeaders) : reply.type(call.codec.mediaType)).send(result)
 }

@@ -13,6 +13,7 @@ import type {
   DispatcherOptions,
   Peer,
 } from '../../dispatch/dispatcher.ts'
+import { interrupt } from '../../dispatch/event-streams.ts'
 import { formatFailure } from '../../dispatch/failures.ts'
 import type { Target } from '../../dispatch/services.ts'
 import { RequestError } from '../../errors.ts'
@@ -136,9 +137,13 @@ export class WebSocketCall implements Peer, PartSource {
     for (const listener of this.#listeners) listener()
   }
 
-  /** Ends a stream, or a call without its response. Over HTTP, the connection would close. */
-  end(): void {
-    if (!this.isClosed) this.#connection.outbox.send(formatMessage(['end', this.#id]))
+  /**
+   * Ends a stream, or a call without its response. Over HTTP, the connection would close.
+   *
+   * @param status 401 if the reason is the call's credential
+   */
+  end(...status: [] | [401]): void {
+    if (!this.isClosed) this.#connection.outbox.send(formatMessage(['end', this.#id, ...status]))
     this.close()
   }
 
@@ -164,7 +169,8 @@ export class WebSocketCall implements Peer, PartSource {
     this.identity = identity
     this.credential = credential ?? null
     this.#countFor(nameAdmitted(identity, this.#connection.request.socket.remoteAddress))
-    if (watch !== undefined && !newest.survivesCredential) this.#listeners.push(watch(() => this.end()))
+    if (watch !== undefined && !newest.survivesCredential)
+      this.#listeners.push(watch(() => interrupt(this.#stream, () => this.end(401))))
   }
 
   /** Until its authentication, a call counts for the connection's address, or for the identity of an earlier call. */

@@ -165,9 +165,9 @@ test('a client certificate stands for its identity until it is revoked, which al
   )
   equal(identity, { name: 'shop', role: 'client', prefixes: null, isProven: true })
   const stream = await begin(`${group.url(2)}/watches/changes`, { ca, ...pair })
-  const ended = text(stream).catch(({ code }) => code)
+  const ended = text(stream)
   await send('POST', '/commands/admin/revoke', { identity: 'shop' })
-  equal([stream.statusCode, await ended], [200, 'ECONNRESET'])
+  equal([stream.statusCode, (await ended).endsWith('event: reauthenticate\ndata: {}\n\n')], [200, true])
   // This request uses the connection that was opened before the revocation.
   is((await nodes.ask(() => ({ method: 'GET', path: '/queries/admin/identity' }))).status, 401)
   nodes.close()
