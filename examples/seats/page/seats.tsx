@@ -1,13 +1,16 @@
 import type { Connection, Live } from '@quorate/client'
-import { useSyncExternalStore } from 'react'
+import { useState, useSyncExternalStore } from 'react'
 import type { SeatService } from '../service.ts'
 
-const useLive = <Value,>(live: Live<Value>) => useSyncExternalStore(live.subscribe, live.getSnapshot)
+const useLive = <Value,>(live: Live<Value>) =>
+  useSyncExternalStore(live.subscribe, live.getSnapshot, live.getServerSnapshot)
 
 export function Seats({ client }: { client: Connection<SeatService> }) {
   const free = useLive(client.live.free())
   const mine = useLive(client.live.mine())
   const isLive = free.isLive && mine.isLive
+  const [search, setSearch] = useState('')
+  const found = [...(free.value?.keys() ?? [])].filter((seat) => seat.includes(search.toUpperCase()))
   const { hold, buy } = client.submit
   const button = (submit: (seat: string) => Promise<unknown>, seat: string, label: string) => (
     <button key={seat} type="button" onClick={() => submit(seat).catch(alert)}>
@@ -18,7 +21,10 @@ export function Seats({ client }: { client: Connection<SeatService> }) {
     <fieldset disabled={!isLive}>
       <p role="status">{isLive ? 'Live' : ((free.error ?? mine.error)?.message ?? 'Connecting …')}</p>
       <h2>Free seats</h2>
-      {[...(free.value ?? [])].map(([seat]) => button(hold, seat, seat))}
+      <label>
+        Search <input value={search} onChange={({ target }) => setSearch(target.value)} />
+      </label>
+      {found.map((seat) => button(hold, seat, seat))}
       <h2>Your seats</h2>
       {[...(mine.value ?? [])].map(([seat, { status }]) => button(buy, seat, `${seat}: ${status}`))}
     </fieldset>
