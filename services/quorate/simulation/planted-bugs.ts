@@ -66,6 +66,45 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
     fault: 'A handler counts its lease from the response.',
     changes: [{ file: `${client}/jobs/work.ts`, text: 'response.sentAtMs', becomes: 'performance.now()' }],
   },
+  'live-value-survives-logout': {
+    fault: "A live value keeps the previous user's rows until those of the next arrive.",
+    report: /sees the letter/,
+    changes: [{ file: `${client}/base/live.ts`, text: 'for (const value of values) value.clear()' }],
+  },
+  'command-changes-its-user': {
+    fault: "An open command continues with the next user's token.",
+    report: /has run as/,
+    changes: [
+      {
+        file: `${client}/base/login.ts`,
+        text: 'previous.end(loginEnded())',
+        becomes:
+          'for (const node of previous.all) Object.assign(node, { credentials: this.#nodes.current.credentials })',
+      },
+    ],
+  },
+  'ban-spares-streams': {
+    fault: "A banned user's streams continue.",
+    report: /after a ban/,
+    changes: [
+      {
+        file: 'packages/server/src/access/logins.ts',
+        text: 'login.update(found)',
+        becomes: 'login.update(found ?? identity)',
+      },
+    ],
+  },
+  'streams-keep-their-claims': {
+    fault: 'A stream keeps the claims with which it has opened.',
+    report: /after a move/,
+    changes: [
+      {
+        file: 'packages/server/src/access/logins.ts',
+        text: 'callerOf(found), callerOf(this.identity)',
+        becomes: 'callerOf(found).name, callerOf(this.identity).name',
+      },
+    ],
+  },
   'proxy-error-is-unapplied': {
     report: /false outcome 'unapplied'/,
     fault: "A proxy's error counts as unapplied.",

@@ -10,6 +10,8 @@ const sample = [
   'a command whose response is lost is applied once',
   'a command that may have been applied never gets a new number',
   'a live value drops its rows when its user loses access',
+  'after setToken, nothing of the previous user can be read',
+  'a ban closes the streams and waits of its user within 11 s',
   'the roles of the running version count, also on a node with a newer build',
   "a lock's lease counts from the request of its renewal, and not from the late response",
   'a late copy of an abandoned acquire never takes the lock',

@@ -12,6 +12,7 @@ import {
   StoreClient,
 } from '@quorate/client'
 import { Nodes } from '@quorate/client/base'
+import { loginScenarios } from './login-scenarios.ts'
 import { outageScenarios } from './outage-scenarios.ts'
 import { ownSessionScenarios } from './own-session-scenarios.ts'
 import { bothChannels, once, playScene, type Scene, type SceneOptions, scenario } from './scene.ts'
@@ -85,6 +86,7 @@ async function holdThroughBurst(
 
 export const scenarios: Readonly<Record<string, () => Promise<void>>> = {
   ...watchScenarios,
+  ...loginScenarios,
   ...ownSessionScenarios,
   ...outageScenarios,
 

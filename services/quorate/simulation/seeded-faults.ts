@@ -363,6 +363,43 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
   'stays-live': {
     fault: 'A live value that has lost its stream still says that it is live.',
     scenario: 'a live value says when',
-    changes: [{ file: `${base}/live.ts`, text: 'requests++ > 0', becomes: 'false' }],
+    changes: [{ file: `${base}/live.ts`, text: 'onFailure: markLost,' }],
+  },
+  'yields-after-logout': {
+    fault: 'A watch yields the values that had arrived before its login ended.',
+    scenario: 'after setToken, nothing',
+    changes: [{ file: `${base}/watches.ts`, text: 'throwIfAborted(nodes.closed)' }],
+  },
+  'refresh-is-a-failure': {
+    fault: 'A stream whose token expires counts as lost.',
+    scenario: 'a live value stays live',
+    changes: [
+      {
+        file: `${base}/event-stream.ts`,
+        text: 'if (isInterrupted) {',
+        becomes: 'if (isInterrupted && !hasMajority) {',
+      },
+    ],
+  },
+  'expired-wait-leaves-its-node': {
+    fault: 'A wait whose token expires takes all streams to another node.',
+    scenario: 'a live value stays live',
+    changes: [{ file: `${base}/web-socket-channel.ts`, text: 'status === 401', becomes: 'status === 0' }],
+  },
+  'waits-for-banned-reader': {
+    fault: 'A banned user keeps a stream open by not reading its end.',
+    scenario: 'a ban also closes',
+    changes: [{ file: `${dispatch}/event-streams.ts`, text: 'setTimeout(cut, interruptMs).unref()' }],
+  },
+  'outage-is-a-ban': {
+    fault: 'An error of `authenticate` closes the streams of its token.',
+    scenario: 'if authenticate throws',
+    changes: [
+      {
+        file: 'packages/server/src/access/logins.ts',
+        text: 'askService(identity.source, token)',
+        becomes: 'askService(identity.source, token).catch(() => null)',
+      },
+    ],
   },
 }

@@ -1,4 +1,4 @@
-// The three services of `quorate` beside two of a user's own, in two builds.
+// The three services of `quorate` beside three of a user's own, in two builds.
 
 import type { Replica } from '@quorate/core'
 import { jobService } from '@quorate/jobs'
@@ -8,13 +8,22 @@ import { storeService } from '@quorate/store'
 import type { SimulatedCaller, SimulatedRun } from '@quorate/testkit'
 import { board } from './board.ts'
 import { createLedgers } from './ledger.ts'
+import { createMail, Directory } from './mail.ts'
 import type { CallListener } from './operations.ts'
 
 export function createBuilds(task: Parameters<typeof createLedgers>[0]) {
+  const directory = new Directory()
   const { v1, v2 } = createLedgers(task)
-  const parts = { locks: lockService, store: storeService, jobs: jobService({ kinds: ['handler'] }), board }
+  const parts = {
+    locks: lockService,
+    store: storeService,
+    jobs: jobService({ kinds: ['handler'] }),
+    board,
+    mail: createMail(directory),
+  }
   const previous = combineServices({ name: 'simulated', version: 1, parts: { ...parts, ledger: v1 } })
   return {
+    directory,
     previous,
     service: combineServices({ name: 'simulated', version: 2, previous, parts: { ...parts, ledger: v2 } }),
   }

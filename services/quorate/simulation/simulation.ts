@@ -10,6 +10,7 @@ import { createFreshnessWorkload } from './freshness-callers.ts'
 import { createJobWorkload } from './job-callers.ts'
 import { createLedgerWorkload } from './ledger-callers.ts'
 import { createLockWorkload } from './lock-callers.ts'
+import { createLoginWorkload } from './login-callers.ts'
 import { ServedCalls } from './operations.ts'
 import { createBuilds, type Simulated } from './service.ts'
 import { createStoreWorkload } from './store-callers.ts'
@@ -26,6 +27,7 @@ export default async function play({
   const { seed } = options
   const random = new Random(~seed >>> 0)
   const ledger = createLedgerWorkload()
+  const { service, directory } = createBuilds(ledger.task)
   const board = createBoardWorkload()
   const store = createStoreWorkload(isComplete || random.oneIn(2))
   // The admin's check comes first, because it resumes the nodes on which jobs must finish.
@@ -37,13 +39,14 @@ export default async function play({
     createLockWorkload(),
     createJobWorkload(),
     board,
+    createLoginWorkload(directory),
   ]
   // Each workload has its turn, and others join it at random. With few, a run is short, and the faults hit each caller often.
   const workloads = all.filter((_, place) => isComplete || place === seed % all.length || random.oneIn(12))
   using calls = new ServedCalls((...call) => {
     for (const each of workloads) each.served?.(...call)
   })
-  const result = await simulateService(createBuilds(ledger.task).service, {
+  const result = await simulateService(service, {
     ...options,
     // `addAndGive` has this bug on purpose.
     expectedErrors: [/a second command, 'give'/],
