@@ -8,7 +8,7 @@ import type { Acting } from '@quorate/testkit'
 import type { Random } from './board.ts'
 import { allow } from './callers.ts'
 import { createToken, type Directory } from './mail.ts'
-import { isExplained, type Simulated, type Workload } from './service.ts'
+import type { Simulated, Workload } from './service.ts'
 
 /** The documented 11 s, and some time for a busy node. */
 const banMs = 14_000
@@ -94,8 +94,11 @@ export function createLoginWorkload(directory: Directory): Workload {
     await sleep(banMs)
     await client.part('mail').submit.send(`${user}/secret`)
     await sleep(1_000)
-    // A node that was paused may serve its streams a moment before it has asked the directory.
-    if (seen.length > 0 && isExplained(run, changedAtMs)) return run.count('access lost late')
+    // A node that was paused or blocked may serve its streams a moment before it has asked the directory.
+    const mayBeLate = run.faults.some(
+      ({ name, untilMs }) => ['pause', 'burst'].includes(name) && (untilMs ?? changedAtMs) >= changedAtMs,
+    )
+    if (seen.length > 0 && mayBeLate) return run.count('access lost late')
     assert.deepEqual(seen, [], `${user} still gets letters after a ${change}`)
     run.count(`access lost by a ${change}`)
   }
