@@ -82,13 +82,16 @@ export interface Environment {
   charge(order: Order, signal: AbortSignal): Promise<boolean>
 }
 
+/** A signature proves who has issued the claims, but not their types. */
+const login = z.object({ sub: z.string().min(1).max(200), exp: z.number() })
+
 async function authenticate(token: string, secret: Uint8Array): Promise<User | null> {
   try {
-    const rules = { algorithms: ['HS256'], audience: 'seats', requiredClaims: ['sub', 'exp'] }
-    const { payload } = await jwtVerify<{ sub: string; exp: number }>(token, secret, rules)
-    return { name: payload.sub, expiresAtMs: payload.exp * 1000 }
+    const { payload } = await jwtVerify(token, secret, { algorithms: ['HS256'], audience: 'seats' })
+    const { sub, exp } = login.parse(payload)
+    return { name: sub, expiresAtMs: exp * 1000 }
   } catch (error) {
-    if (error instanceof errors.JOSEError) return null
+    if (error instanceof errors.JOSEError || error instanceof z.ZodError) return null
     throw error
   }
 }

@@ -70,7 +70,7 @@ const selectors = {
   prefix: ({ cards }, _, caller) => cards.prefix(`${orgOf(caller)}/`),
   range: ({ cards }, { from, below }) => cards.range({ from, below }),
   where: ({ cards }, _, caller) => cards.where('org', orgOf(caller)),
-  whereRange: ({ cards }, { rank }) => cards.where('rank', { from: rank, below: rank + 2 }),
+  whereRange: ({ cards }, { rank }) => cards.whereRange('rank', { from: rank, below: rank + 2 }),
   byField: ({ cards, focus }) => cards.where('org', focus),
   byRow: ({ cards }, { from }) => cards.prefix(`${cards.get(from)?.org ?? 'a'}/`),
   field: ({ focus }) => focus,
@@ -83,7 +83,7 @@ const selectors = {
   iterated: ({ cards }) => [...cards].map(([, { rank }]) => rank).join(),
   listed: ({ cards }, _, caller) => [...cards.where('org', orgOf(caller))].map(([key]) => key),
   limited: ({ cards }, { rank }) =>
-    [...cards.where('rank', { below: rank + 1, reverse: true, limit: 2 })].map(([key]) => key),
+    [...cards.whereRange('rank', { below: rank + 1, reverse: true, limit: 2 })].map(([key]) => key),
   stopped({ cards }, { from, rank }) {
     for (const [key, card] of cards.range({ from })) if (card.rank === rank) return key
     return null

@@ -15,9 +15,9 @@ const lists = [false, true].flatMap((reverse) => [
   () => table.range({ from: 'a3', below: 'b7', reverse }),
   () => table.prefix('a', { reverse }),
   () => table.where('even', true, { reverse }),
-  () => table.where('rest', { from: 0, below: 2, reverse }),
-  () => table.where('big', { reverse }),
-  () => table.where('tags', { reverse }),
+  () => table.whereRange('rest', { from: 0, below: 2, reverse }),
+  () => table.whereRange('big', { reverse }),
+  () => table.whereRange('tags', { reverse }),
 ])
 
 const after = (list: Iterable<PageEntry<number>>, cursor?: string) =>

@@ -136,7 +136,7 @@ function forgetOld(state: Draft, ctx: Context, ended: Run, keepRuns: number): vo
   let kept = 1
   for (const [, run] of state.runs.where('job', job, { reverse: true }))
     if (run.id !== id && !isOpen(run) && isAlike(run) && ++kept > keepRuns) forget(state, run)
-  for (const [, run] of state.runs.where('keepUntilMs', { below: endedMs as number, limit: 10 }))
+  for (const [, run] of state.runs.whereRange('keepUntilMs', { below: endedMs as number, limit: 10 }))
     forget(state, run)
   // A client that exceeds its share loses its own oldest runs, and not those of others.
   if (account !== null)
@@ -151,7 +151,7 @@ function forgetOld(state: Draft, ctx: Context, ended: Run, keepRuns: number): vo
 export function forgetExcess(state: Draft, max: number): void {
   const excess = state.runs.size - state.openRuns - max
   if (excess <= 0) return
-  for (const [, run] of state.runs.where('endedMs', { limit: Math.min(excess, 10) })) forget(state, run)
+  for (const [, run] of state.runs.whereRange('endedMs', { limit: Math.min(excess, 10) })) forget(state, run)
 }
 
 /** Deletes a run that has ended. */

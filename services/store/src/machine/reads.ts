@@ -12,6 +12,7 @@ import {
   reject,
   revisionAt,
   type StoreState,
+  toBounds,
   unpackValue,
 } from './state.ts'
 
@@ -99,7 +100,8 @@ export function* scan(
   before: Position,
   reverse = false,
 ): Generator<KeyValue | undefined, void> {
-  const bounds = { from: range.from, below: range.below, reverse }
+  const { from, below } = toBounds(range)
+  const bounds = { from, below, reverse }
   const isPresent = before >= positionAt(state.revision + 1)
   const keys = state.keys.range(bounds)
   for (const [, last] of isPresent ? keys : merge(keys, state.deleted.range(bounds), reverse)) {
@@ -131,7 +133,7 @@ function* count(
   before: Position,
   budget: ReadBudget,
 ): Pausable<number> {
-  const range = { from, below }
+  const range = toBounds({ from, below })
   let found = state.keys.count(range)
   if (before >= positionAt(state.revision + 1)) return found
   if (state.changes.count({ from: before }) <= found + state.deleted.count(range)) {

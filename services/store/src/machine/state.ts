@@ -24,6 +24,12 @@ export interface KeyRange {
   readonly below?: Key | undefined
 }
 
+/** Returns a range in the form that tables accept. No key has a character above U+00FF. */
+export const toBounds = ({
+  from,
+  below = '\u0100',
+}: KeyRange): { readonly from: Key; readonly below: Key } => ({ from, below })
+
 export const oneKey = (key: Key): KeyRange => ({ from: key, below: `${key}\0` })
 
 export const isOneKey = ({ from, below }: KeyRange): boolean =>

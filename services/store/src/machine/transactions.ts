@@ -33,6 +33,7 @@ import {
   type State,
   type StoreState,
   showKey,
+  toBounds,
   unpackValue,
 } from './state.ts'
 
@@ -112,7 +113,7 @@ function prepare(
   let touchedKeys = 0
   let touchedBytes = 0
   const touch = (range: KeyRange, bytesPerKey: number): void => {
-    const keys = isOneKey(range) ? 1 : state.keys.count({ from: range.from, below: range.below })
+    const keys = isOneKey(range) ? 1 : state.keys.count(toBounds(range))
     touchedKeys += keys
     touchedBytes += keys * bytesPerKey
     if (touchedKeys > most)
@@ -150,7 +151,7 @@ export const countKeptBytes = (state: StoreState, { key, value }: Put): number =
 const missing = { version: 0, createRevision: 0, modRevision: 0, lease: null, value: null }
 
 function holds(state: StoreState, comparison: Comparison): boolean {
-  const { from, below } = comparison.range
+  const { from, below } = toBounds(comparison.range)
   let isEmpty = true
   for (const [, position] of state.keys.range({ from, below })) {
     if (!compare(readVersion(state, position) as Version, comparison)) return false
@@ -189,7 +190,7 @@ export function transact(state: State, input: TransactionInput, ctx: Context): T
   const perform = (step: Step): number => {
     if (step.type === 'range') return 0
     if (step.type === 'delete') {
-      const keys = [...state.keys.range({ from: step.range.from, below: step.range.below })]
+      const keys = [...state.keys.range(toBounds(step.range))]
       for (const [key] of keys) revision.delete(key)
       return keys.length
     }
@@ -210,10 +211,11 @@ export function transact(state: State, input: TransactionInput, ctx: Context): T
 /** Deletes the first keys of a range, as many as one request may change. */
 export function deleteFirst(
   state: State,
-  { range: { from, below }, caller }: { readonly range: KeyRange; readonly caller: Caller },
+  { range, caller }: { readonly range: KeyRange; readonly caller: Caller },
   ctx: Context,
 ): { deleted: number; remaining: number } {
   const revision = new Revision(state, ctx, caller.name)
+  const { from, below } = toBounds(range)
   const keys = [...state.keys.range({ from, below, limit: state.settings.keysPerRequestMax })]
   for (const [key] of keys) revision.delete(key)
   return { deleted: keys.length, remaining: state.keys.count({ from, below }) }

@@ -4,7 +4,7 @@ import { isUtf8 } from 'node:buffer'
 import type { FolderItem } from '@quorate/client'
 import type { PageEntry } from '@quorate/server'
 import { type KeyValue, readVersion } from '../machine/reads.ts'
-import { type Key, keyBytes, type Position, type StoreState, withPrefix } from '../machine/state.ts'
+import { type Key, keyBytes, type Position, type StoreState, toBounds, withPrefix } from '../machine/state.ts'
 import { showName, showValue } from './encoding.ts'
 import type { KeyScope } from './key-scope.ts'
 
@@ -26,7 +26,7 @@ export function* listFolder(
 ): Iterable<PageEntry<FolderItem>> {
   const wanted = text.toLowerCase()
   let next = Buffer.from(cursor, 'base64url').toString('latin1')
-  for (const { from, below } of scope.narrow(prefix))
+  for (const { from, below } of scope.narrow(prefix).map(toBounds))
     for (;;) {
       if (next < from) next = from
       const [found] = state.keys.range({ from: next, below, limit: 1 })
@@ -36,7 +36,7 @@ export function* listFolder(
       next = folder === null ? `${key}\0` : (withPrefix(folder).below as Key)
       const after = keyBytes(next).toString('base64url')
       if (folder !== null) {
-        const count = scope.narrow(folder).reduce((sum, range) => sum + state.keys.count(range), 0)
+        const count = scope.narrow(folder).reduce((sum, range) => sum + state.keys.count(toBounds(range)), 0)
         yield [after, { type: 'folder', key: showName(folder).key, count }]
       } else
         yield [

@@ -9,7 +9,15 @@ import { findLease, type GrantInput, type LeaseOutcome, listAttached } from '../
 import type { store } from '../machine/machine.ts'
 import type { Pausable } from '../machine/reads.ts'
 import { keyBytesMax } from '../machine/settings.ts'
-import { isOneKey, type Key, type KeyRange, oneKey, reject, type StoreState } from '../machine/state.ts'
+import {
+  isOneKey,
+  type Key,
+  type KeyRange,
+  oneKey,
+  reject,
+  type StoreState,
+  toBounds,
+} from '../machine/state.ts'
 import {
   countKeptBytes,
   inspect,
@@ -102,7 +110,8 @@ export class KeyValueStore {
     isDryRun = false,
   ): Promise<{ deleted: number; remaining: number }> {
     new KeyScope(identity).check(range)
-    if (isDryRun) return this.node.read(({ keys }) => ({ deleted: 0, remaining: keys.count(range) }))
+    if (isDryRun)
+      return this.node.read(({ keys }) => ({ deleted: 0, remaining: keys.count(toBounds(range)) }))
     return this.#submit(true, () => submit.deleteFirst({ range, caller: callerOf(identity) }))
   }
 

@@ -17,6 +17,7 @@ import {
   positionAt,
   revisionAt,
   type StoreState,
+  toBounds,
 } from '../machine/state.ts'
 
 /** A put, or a deletion if `value` is `null`. */
@@ -106,7 +107,7 @@ export class Watches {
   #createGroup(id: string, ranges: readonly KeyRange[]): IdleGroup {
     // A key that is put and then deleted leaves a trace only in `deleted`.
     const read = ({ keys, deleted }: StoreState): void => {
-      for (const { from, below } of ranges) for (const table of [keys, deleted]) table.range({ from, below })
+      for (const range of ranges) for (const table of [keys, deleted]) table.range(toBounds(range))
     }
     const wait = id === anyChange ? null : this.#node.waits.track(read, () => this.#wake(group)).wait
     const group = { id, watches: new Set<Watch>(), wait }

@@ -78,6 +78,9 @@ const reads: Record<string, (stage: Stage, key: string, number: number) => Read>
     ...state.rows.where('tag', '3'),
   ],
   toJSON: () => (state) => state.other.toJSON(),
+  whereRange: (_, __, number) => (state) => [
+    ...state.rows.whereRange('owner', { from: number, below: number + 2 }),
+  ],
   indexedBy: () => (state) => [...state.other.indexedBy({ all: (value) => value }).where('all', 1)],
   changesSince: () => (state) => state.other.changesSince(new Table()),
 }
@@ -178,8 +181,8 @@ const selections: ((state: State) => Iterable<[string, Row]>)[] = [
   ({ rows }) => rows.prefix('1'),
   ({ rows }) => rows.range({ from: '25', below: '7', reverse: true }),
   ({ rows }) => rows.where('owner', 3),
-  ({ rows }) => rows.where('owner', { from: 2, below: 15 }),
-  ({ rows }) => rows.where('tag', { from: '7' }),
+  ({ rows }) => rows.whereRange('owner', { from: 2, below: 15 }),
+  ({ rows }) => rows.whereRange('tag', { from: '7' }),
 ]
 
 test("a selection's changes lead from its earlier rows to its later ones, even if they are interrupted", () => {
@@ -219,7 +222,7 @@ test('the ids of selections differ by table, index and bounds', () => {
     other,
     rows.where('tag', '3'),
     rows.where('owner', '3' as never),
-    rows.where('owner', { from: 3, below: 3 }),
+    rows.whereRange('owner', { from: 3, below: 3 }),
   ]
   const all = [...selections.map((select) => select(state)), ...more]
   is(new Set(all.map((each) => Selection.of(each)?.id)).size, all.length)

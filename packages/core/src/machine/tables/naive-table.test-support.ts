@@ -22,9 +22,9 @@ export interface Rows<Value> {
   prefix(prefix: string, part?: { reverse?: boolean; limit?: number }): Iterable<[string, Value]>
 }
 
-/** The method of a table that finds entries by an index. It accepts any string as the index's name. */
+/** The methods of a table that find entries by an index. They accept any string as the index's name. */
 export interface Indexed<Value> {
-  where(index: string, range: TableRange<IndexKey>): Iterable<[string, Value]>
+  whereRange(index: string, range?: TableRange<IndexKey>): Iterable<[string, Value]>
   where(index: string, key: IndexKey, part: { reverse: boolean; limit: number }): Iterable<[string, Value]>
 }
 
@@ -104,15 +104,19 @@ export class NaiveTable<Value> implements Rows<Value>, Indexed<Value> {
 
   where(
     index: string,
-    selected: IndexKey | TableRange<IndexKey>,
-    part: { reverse?: boolean; limit?: number } = {},
+    key: IndexKey,
+    { reverse, limit }: { reverse: boolean; limit: number },
   ): Iterable<[string, Value]> {
-    const range: TableRange<IndexKey> = typeof selected === 'object' ? selected : part
-    const { from, below, reverse = false, limit } = range
-    const within = this.#items(index).filter(([by]) =>
-      typeof selected === 'object'
-        ? (from === undefined || order(by, from) >= 0) && (below === undefined || order(by, below) < 0)
-        : by === selected,
+    const within = this.#items(index).filter(([by]) => by === key)
+    return (reverse ? within.reverse() : within).slice(0, limit).map(([, entry]) => entry)
+  }
+
+  whereRange(
+    index: string,
+    { from, below, reverse, limit }: TableRange<IndexKey> = {},
+  ): Iterable<[string, Value]> {
+    const within = this.#items(index).filter(
+      ([by]) => (from === undefined || order(by, from) >= 0) && (below === undefined || order(by, below) < 0),
     )
     return (reverse ? within.reverse() : within).slice(0, limit).map(([, entry]) => entry)
   }

@@ -53,10 +53,10 @@ test('where returns the entries under an index key, in the order of their keys',
 
 test('where returns a range in the order of the index, and leaves out entries without an index key', () => {
   const table = jobs()
-  assert.is(keysOf(table.where('dueMs', {})), 'adc')
-  assert.is(keysOf(table.where('dueMs', { below: 200 })), 'ad')
-  assert.is(keysOf(table.where('dueMs', { from: 30, reverse: true })), 'cd')
-  assert.is(keysOf(table.where('dueMs', { from: 5, limit: 1 })), 'd')
+  assert.is(keysOf(table.whereRange('dueMs')), 'adc')
+  assert.is(keysOf(table.whereRange('dueMs', { below: 200 })), 'ad')
+  assert.is(keysOf(table.whereRange('dueMs', { from: 30, reverse: true })), 'cd')
+  assert.is(keysOf(table.whereRange('dueMs', { from: 5, limit: 1 })), 'd')
 })
 
 test('an entry is found once by each of its index keys', () => {
@@ -65,9 +65,9 @@ test('an entry is found once by each of its index keys', () => {
   assert.is(keysOf(table.where('tag', 'y')), 'cd')
   table.set('d', job('failed', 30, 'z'))
   table.delete('c')
-  assert.is(keysOf(table.where('tag', {})), 'd')
+  assert.is(keysOf(table.whereRange('tag')), 'd')
   table.clear()
-  assert.is(keysOf(table.where('tag', {})), '')
+  assert.is(keysOf(table.whereRange('tag')), '')
 })
 
 test('an iteration over an index does not show changes that are made meanwhile', () => {
@@ -94,7 +94,7 @@ const mistakes: readonly (readonly [string, (table: ReturnType<typeof jobs>) => 
     (table) => table.where('dueMs', undefined as never),
     /the key must be an index key: .*got undefined/,
   ],
-  ['an unknown option', (table) => table.where('dueMs', { to: 3 } as never), /there is no option to/],
+  ['an unknown option', (table) => table.whereRange('dueMs', { to: 3 } as never), /there is no option to/],
   [
     'a range in addition to an index key',
     (table) => table.where('status', 'failed', { from: 'b' } as never),
@@ -102,7 +102,7 @@ const mistakes: readonly (readonly [string, (table: ReturnType<typeof jobs>) => 
   ],
   [
     'a wrong bound',
-    (table) => table.where('dueMs', { below: null as never }),
+    (table) => table.whereRange('dueMs', { below: null as never }),
     /below must be an index key: .*got null/,
   ],
   ['a wrong limit', (table) => table.where('dueMs', 3, { limit: -1 }), /limit must be an integer/],

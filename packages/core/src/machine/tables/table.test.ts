@@ -1,8 +1,9 @@
 import { inspect } from 'node:util'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
+import type { QuorateError } from '../../errors.ts'
 import { errorOf } from '../machine.test-support.ts'
-import { Table } from './table.ts'
+import { Table, type TableRange } from './table.ts'
 
 const test = suite('table')
 
@@ -246,6 +247,43 @@ test('count is right in a deep tree, after deletions, and for a copy that shares
       const range = { from: keyAt(place), below: keyAt((place * 37) % 5_200) }
       assert.is(each.count(range), [...each.range(range)].length)
     }
+})
+
+test('a value that is no key selects no row, in any method of a table', () => {
+  const docs = new Table([['a', 'acme']]).indexedBy({ org: (org) => org })
+  const bounds = (select: (range: TableRange) => unknown) => [
+    (from: never) => select({ from }),
+    (below: never) => select({ below }),
+    () => select([] as never),
+  ]
+  const uses: Record<string, readonly ((value: never) => unknown)[]> = {
+    has: [(key) => docs.has(key)],
+    get: [(key) => docs.get(key)],
+    update: [(key) => docs.update(key, () => 'changed')],
+    set: [(key) => docs.set(key, 'changed')],
+    delete: [(key) => docs.delete(key)],
+    prefix: [(prefix) => docs.prefix(prefix).next().value],
+    where: [(key) => docs.where('org', key).next().value],
+    count: bounds((range) => docs.count(range)),
+    range: bounds((range) => docs.range(range).next().value),
+    whereRange: bounds((range) => docs.whereRange('org', range).next().value),
+  }
+  for (const [method, each] of Object.entries(uses))
+    for (const use of each)
+      for (const value of [undefined, null, Number.NaN, [], ['a'], ['acme'], {}, { from: '' }]) {
+        let found: unknown
+        try {
+          found = use(value as never)
+        } catch (error) {
+          assert.is((error as QuorateError).code, 'BadOption')
+        }
+        assert.not(found, `${method} with ${inspect(value)}`)
+      }
+  const withoutKey = ['constructor', 'size', 'clear', 'first', 'last', 'indexedBy', 'changesSince', 'toJSON']
+  assert.equal(
+    [...Object.keys(uses), ...withoutKey].sort(),
+    Object.getOwnPropertyNames(Table.prototype).sort(),
+  )
 })
 
 test.run()

@@ -27,7 +27,7 @@ const immer = createImmer({ autoFreeze: false })
 /** Maximum length of a key, in UTF-16 code units. */
 const keyLengthMax = 1024
 
-/** Options of `Table.prefix`, and of `Table.where` with one index key. */
+/** Options of `Table.prefix` and `Table.where`. */
 export interface TablePart {
   /** Whether to iterate from the last key to the first. Default: false. */
   readonly reverse?: boolean | undefined
@@ -35,22 +35,25 @@ export interface TablePart {
   readonly limit?: number | undefined
 }
 
-/** Options of `Table.range`. `{ from: 'a', below: 'b' }` selects all keys that start with `a`. */
+/**
+ * Options of `Table.range` and `Table.whereRange`. `{ from: 'a', below: 'b' }` selects all keys that start with `a`.
+ * For an open end, leave its bound out. A bound that is `undefined` is an error, so missing data cannot widen a range.
+ */
 export interface TableRange<Key = string> extends TablePart {
   /** Lowest key, included. Default: the first. */
-  readonly from?: Key | undefined
+  readonly from?: Key
   /** Upper end, excluded. Default: no upper end. */
-  readonly below?: Key | undefined
+  readonly below?: Key
 }
 
 const partNames = namesOf<TablePart>({ reverse: true, limit: true })
-const boundNames = ['from', 'below']
+const boundNames = ['from', 'below'] as const
 const rangeNames = namesOf<TableRange>({ from: true, below: true, reverse: true, limit: true })
 
 /** Entries of a table, in the order of their keys. The values are frozen. */
 export type TableEntries<Value> = IterableIterator<[key: string, value: Immutable<Value>]>
 
-/** The entries of `range`, `prefix` or `where` without a `limit`. A watch of a service can return them. */
+/** The entries of `range`, `prefix`, `where` or `whereRange` without a `limit`. A watch of a service can return them. */
 export interface TableSelection<Value> extends TableEntries<Value> {
   /** Only the compiler has this property. */
   readonly selects: Immutable<Value>
@@ -287,7 +290,7 @@ export class Table<in out Value, Keys extends TableIndexKeys<Keys> = Record<neve
   }
 
   /**
-   * Returns a copy of this table with indexes, by which `where` finds entries.
+   * Returns a copy of this table with indexes, by which `where` and `whereRange` find entries.
    *
    * ```ts
    * initial: () => ({
@@ -318,33 +321,49 @@ export class Table<in out Value, Keys extends TableIndexKeys<Keys> = Record<neve
   }
 
   /**
-   * Finds entries by an index key, or by a range of index keys. Works like `range`, but sorts the entries by their
-   * index keys first, and then by their keys.
+   * Iterates over the entries that have this index key. Otherwise works like `range`.
    *
    * ```ts
    * for (const [key, job] of state.jobs.where('status', 'failed')) …
-   * for (const [key, job] of state.jobs.where('dueMs', { below: now, limit: 100 })) …
    * ```
    *
-   * @throws {QuorateError} `BadOption`: the table has no such index, or an option is not valid
+   * @throws {QuorateError} `BadOption`: the table has no such index, `key` is not an index key, or an option is not valid
    */
   where<Name extends keyof Keys>(
     index: Name,
     key: Keys[Name],
     part?: Unlimited<TablePart>,
   ): TableSelection<Value>
-  where<Name extends keyof Keys>(index: Name, range: Unlimited<TableRange<Keys[Name]>>): TableSelection<Value>
-  where<Name extends keyof Keys>(index: Name, key: Keys[Name], part?: TablePart): TableEntries<Value>
-  where<Name extends keyof Keys>(index: Name, range: TableRange<Keys[Name]>): TableEntries<Value>
-  where(index: string, selected: IndexKey | TableRange<IndexKey>, part: TablePart = {}): TableEntries<Value> {
-    this.#checkIndex(index)
-    const isRange = typeof selected === 'object'
-    const range = isRange ? selected : part
-    checkOptions(range, isRange ? rangeNames : partNames)
+  where<Name extends keyof Keys>(index: Name, key: Keys[Name], part: TablePart): TableEntries<Value>
+  where(index: string, key: IndexKey, part: TablePart = {}): TableEntries<Value> {
+    this.#checkIndex('where', index)
+    checkOptions(part, partNames)
+    const { reverse = false, limit } = part
+    const { from, below } = boundsAt(key)
+    return this.#scan(limit, index, { from, below, reverse })
+  }
+
+  /**
+   * Iterates over the entries in a range of index keys, by default over the whole index. Works like `range`, but sorts
+   * the entries by their index keys first, and then by their keys.
+   *
+   * ```ts
+   * for (const [key, job] of state.jobs.whereRange('dueMs', { below: now, limit: 100 })) …
+   * ```
+   *
+   * @throws {QuorateError} `BadOption`: the table has no such index, or an option is not valid
+   */
+  whereRange<Name extends keyof Keys>(
+    index: Name,
+    range?: Unlimited<TableRange<Keys[Name]>>,
+  ): TableSelection<Value>
+  whereRange<Name extends keyof Keys>(index: Name, range: TableRange<Keys[Name]>): TableEntries<Value>
+  whereRange(index: string, range: TableRange<IndexKey> = {}): TableEntries<Value> {
+    this.#checkIndex('whereRange', index)
+    checkOptions(range)
     const { reverse = false, limit } = range
-    const { from, below } = isRange
-      ? { from: lowestItem('from', selected.from), below: lowestItem('below', selected.below) }
-      : boundsAt(selected)
+    const from = lowestItem('from', range.from)
+    const below = lowestItem('below', range.below)
     return this.#scan(limit, index, { from, below, reverse })
   }
 
@@ -421,16 +440,16 @@ export class Table<in out Value, Keys extends TableIndexKeys<Keys> = Record<neve
     }
   }
 
-  #checkIndex(index: string): void {
+  #checkIndex(method: string, index: string): void {
     const names = Object.keys(this.#tree.indexFunctions ?? {})
     if (names.includes(index)) return
     const { path } = this.#owner
     if (names.length === 0)
       badOption(
-        `${path}.where('${index}', …): the table has no indexes. Define them in initial, with ` +
+        `${path}.${method}('${index}', …): the table has no indexes. Define them in initial, with ` +
           `indexedBy({ ${index}: … })`,
       )
-    badOption(`${path}.where: ${unknownName([index], names, 'index ')}`)
+    badOption(`${path}.${method}: ${unknownName([index], names, 'index ')}`)
   }
 
   #checkKey(key: unknown): void {
@@ -494,7 +513,7 @@ function endOfPrefix(prefix: string): string | undefined {
 }
 
 function boundsAt(by: IndexKey): Omit<IndexBounds, 'reverse'> {
-  checkIndexKey('the key', by)
+  checkIndexKey('where: the key', by)
   return { from: { by, key: '' }, below: { by, key: aboveAllKeys } }
 }
 
@@ -503,17 +522,20 @@ const aboveAllKeys = '\uffff'.repeat(keyLengthMax + 1)
 /** Returns the position in an index at which the entries with this index key start. */
 function lowestItem(name: string, by: IndexKey | undefined): IndexItem | undefined {
   if (by === undefined) return undefined
-  checkIndexKey(name, by)
+  checkIndexKey(`whereRange: ${name}`, by)
   return { by, key: '' }
 }
 
-/** Rejects unknown options. Without this check, a misspelt option would select all entries. */
-function checkOptions(range: TableRange<unknown>, names = rangeNames): void {
-  if (typeof range !== 'object' || range === null)
+/** Without this check, a misspelt option or a missing value would select all entries. */
+function checkOptions(range: TableRange<unknown>, names: readonly string[] = rangeNames): void {
+  if (typeof range !== 'object' || range === null || Array.isArray(range))
     badOption(
       `The range of a table must be an object such as { from: 'a', below: 'b' } (got ${inspect(range)})`,
     )
   failOnProblem('The range of a table: ', unknownName(Object.keys(range), names, 'option '))
+  for (const name of boundNames)
+    if (name in range && range[name] === undefined)
+      badOption(`The range of a table: ${name} is undefined. For a range without this bound, leave it out`)
   const { limit } = range
   if (limit !== undefined && !(Number.isSafeInteger(limit) && limit >= 0))
     badOption(`The range of a table: limit must be an integer of at least 0 (got ${inspect(limit)})`)
@@ -527,9 +549,7 @@ function checkBounds({ from, below }: TableRange): void {
 
 function checkIndexKey(name: string, key: unknown): void {
   if (!isIndexKey(key))
-    badOption(
-      `where: ${name} must be an index key: a string, number, bigint or boolean (got ${inspect(key)})`,
-    )
+    badOption(`${name} must be an index key: a string, number, bigint or boolean (got ${inspect(key)})`)
 }
 
 /** Returns the names of a table's indexes. */

@@ -181,7 +181,7 @@ const sharedReducers: { readonly [name: string]: SharedReducer } = {
   find({ left }, { key, other, reverse, count, value }, reject) {
     const found = [...left.where('kind', typeof value, { reverse, limit: count })]
     const seen: string[] = []
-    for (const [at, each] of left.where('mixed', { from: count % 3, below: `${count}`, reverse })) {
+    for (const [at, each] of left.whereRange('mixed', { from: count % 3, below: `${count}`, reverse })) {
       seen.push(at)
       left.set(at, typeof each === 'object' ? count : { n: count, tags: [] })
       if (seen.length === count) break
@@ -189,7 +189,7 @@ const sharedReducers: { readonly [name: string]: SharedReducer } = {
     left.set(key, value)
     left.delete(other)
     if (count % 5 === 0) reject()
-    return [found, seen, [...left.where('size', { below: count })]]
+    return [found, seen, [...left.whereRange('size', { below: count })]]
   },
   later(state, input, reject, schedule) {
     state.left.set(input.key, 'scheduled')
@@ -319,11 +319,11 @@ function describe(outcome: CommandOutcome): string {
 
 /** Returns the state with arrays in place of its tables and their indexes, for comparisons. */
 function plain({ total, left, right }: ReadonlyState<State>): unknown {
-  return { total, left: [...left], right: [...right], index: keysOf(left.where('mixed', {})) }
+  return { total, left: [...left], right: [...right], index: keysOf(left.whereRange('mixed')) }
 }
 function plainNaive({ total, left: map, right }: NaiveParts): unknown {
   const left = new NaiveTable(map, indexes)
-  const index = keysOf(left.where('mixed', {}))
+  const index = keysOf(left.whereRange('mixed'))
   return { total, left: [...left.range()], right: [...new NaiveTable(right).range()], index }
 }
 const keysOf = (entries: Iterable<readonly [string, unknown]>): string[] =>

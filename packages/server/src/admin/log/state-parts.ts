@@ -76,7 +76,7 @@ function childrenOf(part: object): Iterable<Child> {
 const nameOf = (key: unknown): string => (typeof key === 'string' ? key : JSON.stringify(asJson(key)))
 
 function* childrenAfter(part: object, after: string | undefined): Iterable<Child> {
-  const children = part instanceof Table ? part.range({ from: after }) : childrenOf(part)
+  const children = part instanceof Table ? part.range({ from: after ?? '' }) : childrenOf(part)
   let isAfter = after === undefined
   for (const child of children) {
     if (isAfter) yield child

@@ -43,11 +43,11 @@ const showRows = (rows: ReadonlyMap<string, unknown>, isCut: boolean): MachineLi
 
 /** Yields the rows with a number or boolean that equals `search`, and then those with a string that starts with it. */
 function* findByIndex(table: AnyTable, index: string, search: string): Iterable<readonly [string, unknown]> {
-  if (search === '') return yield* table.where(index, {})
+  if (search === '') return yield* table.whereRange(index)
   if (/^-?\d+$/.test(search)) yield* table.where(index, BigInt(search))
   if (/^-?\d+(\.\d+)?$/.test(search)) yield* table.where(index, Number(search))
   if (search === 'true' || search === 'false') yield* table.where(index, search === 'true')
-  yield* table.where(index, { from: search, below: `${search}\uffff` })
+  yield* table.whereRange(index, { from: search, below: `${search}\uffff` })
 }
 
 /** Returns the timers whose key contains `search`, the next one first. */

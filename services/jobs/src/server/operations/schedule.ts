@@ -23,8 +23,8 @@ function isWithin(run: Run, fromMs: number, untilMs: number): boolean {
 
 /** Yields the open runs, and then those that have ended since a time, the latest first. */
 function* listRunsSince({ runs }: ReadonlyJobsState, fromMs: number): Iterable<readonly [string, Run]> {
-  yield* runs.where('open', {})
-  yield* runs.where('endedMs', { from: fromMs, reverse: true })
+  yield* runs.whereRange('open')
+  yield* runs.whereRange('endedMs', { from: fromMs, reverse: true })
 }
 
 export const scheduleQueries = {
