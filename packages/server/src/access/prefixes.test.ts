@@ -38,6 +38,7 @@ const files = defineService({
     list: query(z.string().optional(), ({ files }, prefix) => [...files.prefix(prefix ?? '')], {
       names: (prefix) => ({ files: prefix }),
     }),
+    some: query(z.any(), ({ files }) => [...files], { names: (given) => ({ files: given }) }),
     count: ({ files }) => files.size,
   },
   events: 'reader',
@@ -96,6 +97,12 @@ test('derived routes check all names of the parsed input', async ({ ask }) => {
   is(await ask('/commands/move', { from: 'app/a', to: 'other' }), 403)
   is(await ask('/queries/list', 'app/'), 200)
   is(await ask('/queries/list'), 403)
+})
+
+test('an input without a name admits no identity with prefixes', async ({ ask }) => {
+  is(await ask('/queries/some', ['app/a']), 200)
+  for (const input of [undefined, null, '', [], [null]])
+    is(await ask('/queries/some', input), 403, JSON.stringify(input))
 })
 
 test('a rule for an unknown parameter is refused at the start', async () => {

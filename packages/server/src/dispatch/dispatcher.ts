@@ -6,7 +6,7 @@ import type { Identity } from '@quorate/client'
 import type { Codec } from '@quorate/client/base'
 import { plainJson } from '@quorate/client/base'
 import type { Idempotency, Replica } from '@quorate/core'
-import { Scope } from '../access/prefixes.ts'
+import { checkUnrestricted, Scope } from '../access/prefixes.ts'
 import { checkRule } from '../access/rules.ts'
 import type { UserSource } from '../access/users.ts'
 import { isUser } from '../access/users.ts'
@@ -208,7 +208,10 @@ export class Dispatcher {
 /** Checks the names in an input as the machine will see them: a schema may change them. */
 function checkNames(identity: Identity, { names }: AnyOperation, input: unknown): void {
   if (identity.prefixes === null || typeof names !== 'function') return
-  for (const [kind, found] of Object.entries(names(input)))
+  const byKind = names(input)
+  // Code often takes an empty filter for no filter.
+  if (Object.values(byKind).flat().length === 0) checkUnrestricted(identity, 'A request without any name')
+  for (const [kind, found] of Object.entries(byKind))
     for (const each of [found].flat()) new Scope(identity, kind).check(each ?? '')
 }
 

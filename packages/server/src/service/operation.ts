@@ -19,7 +19,7 @@ export type OutputOf<S extends Schema> = NonNullable<S['~standard']['types']>['o
 /** The kinds of operations. Each is the first segment of their paths. */
 export type Kind = 'commands' | 'queries' | 'watches'
 
-/** Names by their kind. `undefined` stands for all names of its kind. */
+/** Names by their kind. `undefined` stands for all names of its kind, and no name at all for those of all kinds. */
 type Names<Kinds extends string = string> = Readonly<Record<Kinds, string | readonly string[] | undefined>>
 
 /** The options of all operations, in both forms. */

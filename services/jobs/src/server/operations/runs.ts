@@ -42,7 +42,7 @@ export const runQueries = {
   runs: define.query({
     summary: 'Lists runs, the newest first',
     role: 'reader',
-    names: ({ job }) => ({ jobs: job ?? [] }),
+    names: 'scoped',
     input: strict({
       job: jobName.optional(),
       status: runStatus.optional(),
@@ -52,6 +52,7 @@ export const runQueries = {
     result: pageOf(runInfo),
     run({ job, status, text, ...page }, call) {
       const scope = call.scope('jobs')
+      if (job !== undefined) scope.check(job)
       const isFound = containing(text)
       const isWanted = (run: Run, state: ReadonlyJobsState): boolean =>
         scope.has(run.job) &&
