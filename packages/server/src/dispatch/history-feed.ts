@@ -104,20 +104,24 @@ function parsePosition(position: string): Position {
   throw new RequestError(400, 'bad-request', `last-event-id must be the id of an event (got '${position}')`)
 }
 
-/** Reports each event of the machine. It never skips one: if the history lacks an entry, the stream ends. */
+/** Reports each event that the client may see. It never skips one: if the history lacks an entry, the stream ends. */
 export class MachineEvents extends HistoryFeed {
-  /** Number of events of the next entry that were already sent. */
-  #sent = 0
+  readonly #includes: (event: unknown) => boolean
+  /** Number of events of the next entry that were already sent or left out. */
+  #handled = 0
+  /** True if one of them was sent. Otherwise, a position would tell the client when others have events. */
+  #owesPosition = false
 
   /** @throws {RequestError} `too-old`, `superseded`, `bad-request`: this node cannot continue from the position */
-  constructor(options: FeedOptions) {
+  constructor(includes: (event: unknown) => boolean, options: FeedOptions) {
     super(options)
+    this.#includes = includes
     const rejection = this.position && this.#checkPosition(this.position)
     if (rejection) throw rejection
   }
 
   protected get isAtPosition(): boolean {
-    return this.#sent === 0
+    return this.#handled === 0
   }
 
   protected *continue(): Iterable<string | null> {
@@ -129,10 +133,17 @@ export class MachineEvents extends HistoryFeed {
     this.wait = null
     if (this.#checkPosition(this.position) !== null) return yield null
     for (const { index, events } of history.since(this.position.index)) {
-      while (this.#sent < events.length) yield format('event', events[this.#sent++])
-      this.#sent = 0
+      while (this.#handled < events.length) {
+        const event = events[this.#handled++]
+        const isIncluded = this.#includes(event)
+        this.#owesPosition ||= isIncluded
+        yield isIncluded ? format('event', event) : ''
+      }
       const text = this.moveTo({ epoch, index, digest })
-      yield events.length > 0 ? text : ''
+      const isDue = this.#owesPosition
+      this.#handled = 0
+      this.#owesPosition = false
+      yield isDue ? text : ''
     }
     this.wait = waits.trackEvents(wake)
   }

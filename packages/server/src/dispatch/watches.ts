@@ -3,7 +3,7 @@
 import type { Readable } from 'node:stream'
 import { Selection } from '@quorate/core/internal'
 import type { WatchCall } from '../service/call.ts'
-import type { Feed, Followed, Since, WatchOperation } from '../service/operation.ts'
+import type { Feed, Followed, FollowedEvents, Since, WatchOperation } from '../service/operation.ts'
 import { checkSynchronous } from '../service/shorthand.ts'
 import type { Wait } from '../service/waits.ts'
 import { ReadCall, versionSwitched } from './call.ts'
@@ -106,7 +106,7 @@ function lookBack({ history }: StreamCall['node']['replica'], index: number): Si
 }
 
 async function followLog(
-  { select }: Followed,
+  followed: Followed | FollowedEvents,
   checked: CheckedCall,
   { node, wake }: StreamCall,
 ): Promise<EventFeed> {
@@ -122,9 +122,9 @@ async function followLog(
     position: request.position,
     wake,
   }
-  if (select === null) return new MachineEvents(options)
+  if ('includesEvent' in followed) return new MachineEvents(followed.includesEvent, options)
   return new LiveQuery(
-    reportIfSlow(node, name, (state) => checkSynchronous(name, select(state as never))),
+    reportIfSlow(node, name, (state) => checkSynchronous(name, followed.select(state as never))),
     options,
   )
 }

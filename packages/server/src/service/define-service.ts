@@ -3,7 +3,7 @@
 
 import { inspect } from 'node:util'
 import type { TypedService } from '@quorate/client'
-import type { EffectHandlers, EventOf, Machine, RejectionCodeOf } from '@quorate/core'
+import type { Caller, EffectHandlers, EventOf, Machine, RejectionCodeOf } from '@quorate/core'
 import type { Role } from '../access/rules.ts'
 import type { Authenticate } from '../access/users.ts'
 import type { AnyOperation, Kind } from './operation.ts'
@@ -25,7 +25,7 @@ export interface AdapterOptions<M extends Machine, Context> {}
 
 /** The options whose types a later version takes over as they are. */
 export interface PlainOptions<M extends Machine, Events, Kinds extends string> {
-  /** The role that may follow the machine's events. Default: none may. */
+  /** The role that may follow the machine's events. Users also need `userEvents`. Default: none may. */
   readonly events?: Events & Role
   /** HTTP statuses of rejections, by their codes. Default: 409. */
   readonly statuses?: { readonly [Code in RejectionCodeOf<M>]?: number }
@@ -91,6 +91,11 @@ export interface ServiceDefinition<
     ReadEntries<'watches', NoInfer<M>>,
     ReadMistakes<'watches', Watches, Kinds>
   >
+  /**
+   * Returns whether a user gets an event, as in `(event, caller) => event.owner === caller.name`. Identities of the group
+   * get all events. A later version may emit other events, so it does not inherit this. Default: users may not follow events.
+   */
+  readonly userEvents?: (event: EventOf<NoInfer<M>>, caller: Caller) => boolean
   /**
    * Runs once on each node, before it listens, to declare settings, metrics and problems. Operations get its result as
    * `call.context`. During an upgrade, it runs for each version: stop what it starts with `node.defer`.
@@ -163,8 +168,8 @@ export interface DefinedService<
       readonly rejectionCode: RejectionCodeOf<M>
     }> {
   /**
-   * The options without `machine`, `previous`, `build` and `routes`, so that the next version names only what differs:
-   * `defineService({ ...v1.definition, machine, previous: v1 })`.
+   * The options without `machine`, `previous`, `build`, `routes` and `userEvents`, so that the next version names only
+   * what differs: `defineService({ ...v1.definition, machine, previous: v1 })`.
    */
   readonly definition: PlainOptions<M, Events, Kinds> & {
     readonly commands: OrEmpty<Commands>
@@ -204,7 +209,7 @@ export function defineService<
     NoInfer<SetupRule<M, NeededContext<Values<Commands> | Values<Queries> | Values<Watches>>>>,
 ): DefinedService<M, Commands, Queries, Watches, Events, Context, Kinds> {
   const given = definition as unknown as ServiceDefinition
-  const { machine, previous, build, routes: _, ...reusable } = given
+  const { machine, previous, build, routes: _, userEvents: __, ...reusable } = given
   const { namespace } = reusable
   if (machine?.inputs === undefined) rejectDefinition('machine must be a result of defineMachine')
   if (previous !== undefined) checkPrevious(given, previous?.versions?.[0])
@@ -244,6 +249,7 @@ const options: readonly string[] = [
   ...(['machine', 'commands', 'queries', 'watches', 'events', 'statuses', 'namespace'] as const),
   ...([
     'authenticate',
+    'userEvents',
     'prefixKinds',
     'perform',
     'concurrency',
@@ -255,16 +261,18 @@ const options: readonly string[] = [
 ] satisfies (keyof ServiceDefinition)[]
 
 function expandDefinition(definition: Partial<ServiceDefinition>): ServiceVersion {
-  const { machine, namespace, events, perform = {}, concurrency = {} } = definition
+  const { machine, namespace, events, userEvents, perform = {}, concurrency = {} } = definition
   for (const name of Object.keys(definition))
     if (!options.includes(name)) rejectDefinition(`there is no option '${name}'. Use ${options.join(', ')}`)
-  for (const name of ['authenticate', 'setup', 'routes'] as const)
+  for (const name of ['authenticate', 'userEvents', 'setup', 'routes'] as const)
     if (!['function', 'undefined'].includes(typeof definition[name]))
       rejectDefinition(`${name} must be a function (got ${inspect(definition[name])})`)
   for (const name of Object.keys(concurrency))
     if (!Object.hasOwn(perform, name)) rejectDefinition(`concurrency.${name} names no handler in perform`)
   if (namespace !== undefined && !isNamespace(namespace))
     rejectDefinition(`namespace must ${namespaceRule} (got ${inspect(namespace)})`)
+  if (userEvents !== undefined && events !== 'reader' && events !== 'client')
+    rejectDefinition(`userEvents needs events: 'reader' or 'client' (got ${inspect(events)})`)
   const operations = new Map<string, AnyOperation>()
   for (const kind of ['commands', 'queries', 'watches'] as const)
     for (const [name, entry] of Object.entries(definition[kind] ?? {})) {
@@ -278,12 +286,12 @@ function expandDefinition(definition: Partial<ServiceDefinition>): ServiceVersio
         rejectDefinition(`queries.${name} has the name of one of the commands. Rename one`)
       operations.set(`${kind}/${name}`, expandEntry(machine, kind, name, entry))
     }
-  if (events !== undefined) operations.set('events', expandEvents(events))
+  if (events !== undefined) operations.set('events', expandEvents(events, userEvents))
   return { ...definition, operations }
 }
 
 function checkPrevious(
-  { machine, namespace, routes }: ServiceDefinition,
+  { machine, namespace, routes, events, userEvents }: ServiceDefinition,
   previous: ServiceVersion | undefined,
 ): void {
   if (previous?.machine === undefined || previous.machine !== machine.previous)
@@ -294,6 +302,8 @@ function checkPrevious(
     rejectDefinition(
       'previous has routes, which no version inherits. Give this one its own, or an empty function',
     )
+  if (previous.userEvents !== undefined && userEvents === undefined && events === previous.events)
+    rejectDefinition('previous has userEvents, which no version inherits. Give this one its own')
   if (previous.namespace !== namespace)
     rejectDefinition(
       `namespace must stay ${inspect(previous.namespace)}, as in previous (got ${inspect(namespace)})`,

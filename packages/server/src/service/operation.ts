@@ -121,8 +121,12 @@ export interface Since<State = unknown> {
 
 /** A stream that follows the log, and so resumes at any node: see `WatchCall.follow`. */
 export interface Followed<Value = unknown> {
-  /** `null` stands for the machine's events. */
-  readonly select: ((state: never) => Value) | null
+  readonly select: (state: never) => Value
+}
+
+/** Like `Followed`, for the machine's events. */
+export interface FollowedEvents {
+  readonly includesEvent: (event: unknown) => boolean
 }
 
 /** A table, or its `range`, `prefix` or `where` without a limit, as far as the types of a watch need it. */
@@ -147,7 +151,9 @@ export interface RunOperation extends AnyOptions, Runner<Call, unknown, unknown>
   readonly isShorthand?: true
 }
 
-export interface WatchOperation extends AnyOptions, Opener<WatchCall, unknown, Feed<unknown> | Followed> {
+export interface WatchOperation
+  extends AnyOptions,
+    Opener<WatchCall, unknown, Feed<unknown> | Followed | FollowedEvents> {
   readonly kind: 'watches'
 }
 

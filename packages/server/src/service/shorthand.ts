@@ -4,7 +4,8 @@ import { inspect, types } from 'node:util'
 import type { Caller, Machine, Schema } from '@quorate/core'
 import type { Role } from '../access/rules.ts'
 import { identityRoles, roles } from '../access/rules.ts'
-import { ServiceBug } from '../errors.ts'
+import { isUser } from '../access/users.ts'
+import { RequestError, ServiceBug } from '../errors.ts'
 import type {
   AnyOperation,
   Kind,
@@ -81,14 +82,28 @@ export function expandEntry(
   return checkOperation(machine, path, expanded)
 }
 
-/** Returns the watch that the option `events` stands for. */
-export const expandEvents = (role: Role): AnyOperation => ({
+/** Returns the watch that the options `events` and `userEvents` stand for. */
+export const expandEvents = (
+  role: Role,
+  userEvents?: (event: never, caller: Caller) => boolean,
+): AnyOperation => ({
   kind: 'watches',
   summary: "Reports the machine's events",
   role: checkRoleName('events', role),
   input: null,
   result: null,
-  open: () => ({ select: null }),
+  open(_, { identity, caller }) {
+    if (!isUser(identity)) return { includesEvent: () => true }
+    if (userEvents === undefined)
+      throw new RequestError(
+        403,
+        'forbidden',
+        'Users may follow events only if the service selects them with userEvents',
+      )
+    return {
+      includesEvent: (event) => checkSynchronous('userEvents', userEvents(event as never, caller)) === true,
+    }
+  },
 })
 
 function expandCommand(machine: Machine | undefined, name: string, entry: unknown): RunOperation {
