@@ -17,6 +17,7 @@ import type { ServiceNode } from '../service/service-node.ts'
 import { checkSynchronous } from '../service/shorthand.ts'
 import type { CallRequest, CheckedCall, Peer } from './dispatcher.ts'
 import { type Progress, progressAfter } from './failures.ts'
+import { guardRead } from './guarded-reads.ts'
 import type { Instance } from './services.ts'
 import { reportIfSlow } from './slow-queries.ts'
 
@@ -94,6 +95,7 @@ export class ReadCall implements QueryCall {
     const { hold, node } = this
     if (hold === null) throw new TypeError('An operation that uses until needs the option waits: true')
     const timed = reportIfSlow(node, this.#name, select)
+    const tracked = reportIfSlow(node, this.#name, guardRead(this.#name, (state) => void isDone(select(state))))
     // Unlike a loop with `await`, callbacks run within the client's turn, and keep no old value alive.
     return new Promise((resolve, reject) => {
       const ends: (() => void)[] = []
@@ -110,7 +112,7 @@ export class ReadCall implements QueryCall {
         try {
           const value = timed(this.#state)
           if (isDone(value) || hold.aborted) resolve(value)
-          else sleep(node.waits.track((state) => void isDone(timed(state)), wake).wait.cancel)
+          else sleep(node.waits.track(tracked, wake).wait.cancel)
         } catch (error) {
           reject(error)
         }

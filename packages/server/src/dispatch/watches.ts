@@ -11,6 +11,7 @@ import type { CheckedCall, DispatcherOptions } from './dispatcher.ts'
 import type { EventFeed } from './event-streams.ts'
 import { eventText } from './event-streams.ts'
 import { blameQuery } from './failures.ts'
+import { guardRead } from './guarded-reads.ts'
 import { MachineEvents } from './history-feed.ts'
 import { LiveQuery } from './live-query.ts'
 import { createFormat } from './results.ts'
@@ -39,7 +40,7 @@ export async function openWatch(
   const { node } = instance
   const call = new StreamCall(instance, request, name, scheduler)
   const close = (): void => {
-    for (const end of call.ends.splice(0)) runGuarded(end, failures.log.error)
+    for (const end of call.ends.splice(0)) runCallback(end, failures.log.error)
   }
   try {
     const opened = await operation.open(input.parsed, call)
@@ -123,14 +124,12 @@ async function followLog(
     wake,
   }
   if ('includesEvent' in followed) return new MachineEvents(followed.includesEvent, options)
-  return new LiveQuery(
-    reportIfSlow(node, name, (state) => checkSynchronous(name, followed.select(state as never))),
-    options,
-  )
+  const select = guardRead(name, (state) => checkSynchronous(name, followed.select(state as never)))
+  return new LiveQuery(reportIfSlow(node, name, select), options)
 }
 
 /** Runs a callback of a service. Neither its error nor its rejected promise may stop the node, or other callbacks. */
-function runGuarded(callback: () => unknown, report: (error: unknown) => void): void {
+function runCallback(callback: () => unknown, report: (error: unknown) => void): void {
   try {
     const result = callback()
     if (result instanceof Promise) result.catch(report)

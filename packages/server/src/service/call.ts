@@ -61,7 +61,7 @@ export interface QueryCall<M extends Machine = Machine, Context = unknown, Scope
    * use the option `retry` instead.
    *
    * `select` runs again only if something has changed that it has read of its argument. So it must depend on nothing else
-   * that changes.
+   * that changes. The determinism guard checks this for both functions.
    *
    * @throws {TypeError} the operation does not have `waits: true`
    */

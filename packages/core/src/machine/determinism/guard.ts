@@ -16,9 +16,18 @@ let isRunning = false
 let isArmed = false
 let traps: readonly Trap[] | null = null
 
+/** Returns the message for a forbidden call. `instead` is the advice for reducers. */
+type Explain = (call: string, instead: string) => string
+
+const explainForMachine: Explain = (call, instead) =>
+  `${call} in a reducer (or another function of the machine) is forbidden, because replicas could diverge: ${instead}`
+
+let explainViolation = explainForMachine
+
 /** @throws {QuorateError} `Nondeterministic`: the machine made a forbidden call */
-export function runGuarded<T>(machine: () => T): T {
+export function runGuarded<T>(machine: () => T, explain: Explain = explainForMachine): T {
   if (isRunning) return machine()
+  explainViolation = explain
   isRunning = true
   arm()
   try {
@@ -78,11 +87,7 @@ function withoutTraps<T>(harmless: () => T): T {
 }
 
 function violate(call: string, instead: string): never {
-  const error = new QuorateError(
-    'Nondeterministic',
-    `${call} in a reducer (or another function of the machine) is forbidden, because replicas could diverge: ` +
-      instead,
-  )
+  const error = new QuorateError('Nondeterministic', explainViolation(call, instead))
   violation ??= error
   throw error
 }
