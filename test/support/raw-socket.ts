@@ -60,6 +60,16 @@ export class RawSocket implements Disposable {
     )
   }
 
+  /** Sends copies of a call in one frame, as the first calls of this socket. Their responses appear only in `heads`. */
+  sendFrame(count: number, path: string, { token, body = '', options = {} }: RawCall = {}): void {
+    const calls = Array.from(
+      { length: count },
+      (_, place) => `${JSON.stringify(['call', place + 1, path, options])}\n${body}`,
+    )
+    this.webSocket.send(JSON.stringify(['token', token || null]))
+    this.webSocket.send(calls.join('\x1e'))
+  }
+
   /** Like `begin`, but returns the body. It cancels a stream. */
   async call(path: string, call?: RawCall): Promise<[status: number, body: string]> {
     const { status, isStream, body } = await this.begin(path, call)

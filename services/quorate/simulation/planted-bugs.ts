@@ -25,7 +25,7 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
   'watch-skips-barrier': {
     report: /A new watch has|has gone back|fits no state/,
     fault: 'A watch opens without its read barrier.',
-    changes: [{ file: `${dispatch}/watches.ts`, text: 'await node.read(() => undefined)' }],
+    changes: [{ file: `${dispatch}/watches.ts`, text: 'await call.read(() => undefined)' }],
   },
   'watch-misses-deletions': {
     report: /instead of|fits no state|catches up/,

@@ -234,7 +234,7 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
   'submits-twice': {
     fault: 'An operation may submit a second command.',
     scenario: 'an operation cannot submit a second',
-    changes: [{ file: `${dispatch}/call.ts`, text: 'this.#hasSubmitted = true' }],
+    changes: [{ file: `${dispatch}/call.ts`, text: 'this.hasSubmitted = true' }],
   },
   'skips-role-of-running-version': {
     fault: 'A call is admitted if any version of the service admits it.',

@@ -27,4 +27,4 @@ export const nodeid = z.int().min(1).max(0xffff_ffff).describe('Node id')
 
 /** Like `call.read`, whichever version of the machine the group runs. */
 export const readCurrent = <T>({ isStale, node }: QueryCall, read: () => T): T | Promise<T> =>
-  isStale ? read() : node.after(node.barrier(), read)
+  isStale ? read() : node.barrier().then(read)

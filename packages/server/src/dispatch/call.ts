@@ -6,8 +6,8 @@ import { QuorateError, Rejection } from '@quorate/core'
 import { Scope } from '../access/prefixes.ts'
 import { callerOf } from '../access/users.ts'
 import { RequestError, ServiceBug } from '../errors.ts'
-import type { CommandWindow, Sender } from '../overload/command-window.ts'
-import type { FairScheduler } from '../overload/fair-scheduler.ts'
+import type { CommandWindow } from '../overload/command-window.ts'
+import { clientName, type FairScheduler, type Requester, stopIfLeft } from '../overload/fair-scheduler.ts'
 import { hasShare } from '../overload/limits.ts'
 import type { Call, QueryCall } from '../service/call.ts'
 import type { AnyOperation } from '../service/operation.ts'
@@ -31,8 +31,9 @@ export class ReadCall implements QueryCall {
   readonly isStale: boolean
   /** Fires when the call must stop waiting. `null` if the operation never waits. */
   hold: AbortSignal | null = null
+  protected readonly scheduler: FairScheduler
+  protected hasSubmitted = false
   readonly #peer: Peer
-  readonly #scheduler: FairScheduler
   /** Name of the operation, for reports. */
   readonly #name: string
 
@@ -48,7 +49,7 @@ export class ReadCall implements QueryCall {
     // While the group runs an older version, only a read can tell whether its state has this version's shape.
     this.isStale = isStale && (machine === undefined || [0, machine.version].includes(node.replica.version))
     this.#peer = peer
-    this.#scheduler = scheduler
+    this.scheduler = scheduler
     this.#name = name
   }
 
@@ -74,10 +75,9 @@ export class ReadCall implements QueryCall {
 
   async read<T>(select: (state: unknown) => T): Promise<Awaited<T>> {
     const timed = reportIfSlow(this.node, this.#name, select)
+    if (this.isStale) return await this.schedule(() => timed(this.#state))
     // After an `await` in the operation, the scheduler no longer knows the client.
-    return await this.#scheduler.runFor(this.#peer.client, () =>
-      this.isStale ? timed(this.#state) : this.node.read(timed),
-    )
+    return await this.scheduler.runFor(this.#requester, () => this.node.read(timed))
   }
 
   page<Row, Item>(
@@ -95,38 +95,46 @@ export class ReadCall implements QueryCall {
     const { hold, node } = this
     if (hold === null) throw new TypeError('An operation that uses until needs the option waits: true')
     const timed = reportIfSlow(node, this.#name, select)
-    const tracked = reportIfSlow(node, this.#name, guardRead(this.#name, (state) => void isDone(select(state))))
+    const tracked = reportIfSlow(
+      node,
+      this.#name,
+      guardRead(this.#name, (state) => void isDone(select(state))),
+    )
     // Unlike a loop with `await`, callbacks run within the client's turn, and keep no old value alive.
     return new Promise((resolve, reject) => {
       const ends: (() => void)[] = []
       const wake = (): void => {
         if (ends.length === 0) return
         for (const end of ends.splice(0)) end()
-        void this.schedule(lookAgain)
+        this.schedule(lookAgain).catch(reject)
       }
       const sleep = (cancel: () => void): void => {
         hold.addEventListener('abort', wake)
         ends.push(cancel, node.defer(wake), () => hold.removeEventListener('abort', wake))
       }
       const look = (): void => {
-        try {
-          const value = timed(this.#state)
-          if (isDone(value) || hold.aborted) resolve(value)
-          else sleep(node.waits.track(tracked, wake).wait.cancel)
-        } catch (error) {
-          reject(error)
-        }
+        const value = timed(this.#state)
+        if (isDone(value) || hold.aborted) resolve(value)
+        else sleep(node.waits.track(tracked, wake).wait.cancel)
       }
       // Without a majority, the replica may be starting over with an empty state.
       const lookAgain = (): void =>
         hold.aborted || node.replica.status.primary ? look() : sleep(node.replica.on('primary', wake))
-      look()
+      this.schedule(look).catch(reject)
     })
   }
 
-  /** Runs a task in the client's turn. */
-  protected schedule<T>(task: () => T): T | Promise<T> {
-    return this.#scheduler.call(this.#peer.client, 'handle', task)
+  /** Runs a task in the client's turn. @throws {RequestError} `cancelled` */
+  protected async schedule<T>(task: () => T): Promise<Awaited<T>> {
+    return await this.scheduler.call(this.#peer.client, 'handle', () => {
+      stopIfLeft(this.#requester)
+      return task()
+    })
+  }
+
+  /** After its command, a call continues even without its client, because its code may have to complete the change. */
+  get #requester(): Requester {
+    return this.hasSubmitted ? clientName(this.#peer.client) : this.#peer.client
   }
 
   /** After the switch to a later version, `node.state` is the initial state. No client may take it for the truth. */
@@ -173,8 +181,7 @@ export class CommandCall extends ReadCall implements Call {
   readonly #checked: CheckedCall | null
   readonly #idempotency: CallRequest['idempotency']
   readonly #window: CommandWindow
-  readonly #sender: Sender
-  #hasSubmitted = false
+  readonly #sender: Peer
   #hasFailed = false
   /** The command's outcome, as long as the operation's code has not asked for it. */
   #ignored: Promise<unknown> | null = null
@@ -209,19 +216,21 @@ export class CommandCall extends ReadCall implements Call {
   /** @throws {ServiceBug} `second-command` */
   submitCommand(name: string, input: unknown): Promise<unknown> {
     // A retry of the call would get the first command's old outcome, but would compute the second from the new state.
-    if (this.#hasSubmitted)
+    if (this.hasSubmitted)
       throw new ServiceBug(
         500,
         'second-command',
         `The operation has tried to submit a second command, '${name}'`,
         new Error('Do all changes in one reducer'),
       )
-    this.#hasSubmitted = true
+    this.hasSubmitted = true
     const retry = this.#checked?.operation.retry
-    const outcome =
+    const submitted =
       retry === undefined
         ? this.#submit(name, input)
         : this.#submitWhenAllowed(retry, (retryOn) => this.#submit(name, input, retryOn))
+    // One log entry can confirm hundreds of commands. Their responses go before the client's new calls.
+    const outcome = this.scheduler.after(this.#sender.client, 'encode', submitted, (result) => result)
     this.#ignored = outcome
     // Otherwise, a missing `await` would let a client end the process with an unhandled rejection.
     outcome.catch(() => {})
@@ -239,6 +248,7 @@ export class CommandCall extends ReadCall implements Call {
 
   async #submit(name: string, input: unknown, retryOn?: string): Promise<unknown> {
     if (this.#hasFailed) throw new QuorateError('Aborted', 'The call has already failed')
+    if (this.isClosed) throw new QuorateError('Aborted', 'The client has disconnected')
     const checked = this.#checked
     const idempotency = this.#idempotency && {
       client: this.identity.name,
@@ -308,7 +318,6 @@ export class CommandCall extends ReadCall implements Call {
       success = await turn
     }
     if (success !== null) return success.result
-    if (this.isClosed) throw new QuorateError('Aborted', 'The client has disconnected')
     return submit()
   }
 }

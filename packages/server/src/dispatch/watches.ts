@@ -109,11 +109,12 @@ function lookBack({ history }: StreamCall['node']['replica'], index: number): Si
 async function followLog(
   followed: Followed | FollowedEvents,
   checked: CheckedCall,
-  { node, wake }: StreamCall,
+  call: StreamCall,
 ): Promise<EventFeed> {
+  const { node, wake } = call
   const { name, request } = checked
   // After this read, the replica has applied every entry that the client can have seen at another node.
-  await node.read(() => undefined)
+  await call.read(() => undefined)
   if (node.isOutdated) throw versionSwitched()
   const { waits, replica } = node
   const options = {

@@ -1,7 +1,12 @@
 // Shares the CPU among clients. In each turn of the event loop, a node works for its clients for `turnMs`. The
 // remaining work waits, so that the replica, timers and the watchdog keep running. Clients then take turns. While the
-// node is not busy, nothing waits.
+// node is not busy, nothing waits for a later turn.
+//
+// A task continues in promises, whose time must count, too. Suppose that one read confirms 200 queries, each of which
+// works for 50 ms after an `await`. If they all started now, each would find the turn unused, and together they would
+// block the node for 10 s. So the task of another call starts only after the promises of the last one have run.
 
+import { RequestError } from '../errors.ts'
 import { type ClientKind, findKind } from './clients.ts'
 
 /** A node starts no further work for clients once a turn of the event loop has taken this many milliseconds. */
@@ -27,8 +32,11 @@ export type Requester = string | { readonly client: string; readonly isOpen: boo
 export const clientName = (requester: Requester): string =>
   typeof requester === 'string' ? requester : requester.client
 
-/** Returns whether nobody waits for the work any more: the client has disconnected, or its credential was revoked. */
-export const hasLeft = (requester: Requester): boolean => typeof requester !== 'string' && !requester.isOpen
+/** @throws {RequestError} `cancelled`: the client has disconnected, or its credential was revoked */
+export function stopIfLeft(requester: Requester): void {
+  if (typeof requester !== 'string' && !requester.isOpen)
+    throw new RequestError(499, 'cancelled', 'The client has disconnected')
+}
 
 export class FairScheduler {
   /** Waiting work by client. The first client is next. */
@@ -42,6 +50,8 @@ export class FairScheduler {
   /** End of this turn; `null` until work is done in it. */
   #endMs: number | null = null
   #client: Requester = nobody
+  /** The requester of the last task, until the promises of that task have run. Waiting work continues then. */
+  #active: Requester | null = null
   /** True if the node has accepted a connection in this turn of the event loop. */
   #hasAccepted = false
   /** Waiting work gives way to new connections until this time; `null` if it does not give way now. */
@@ -65,10 +75,33 @@ export class FairScheduler {
     else this.#enqueue(client, stage, task)
   }
 
-  /** Like `run`, for a task that returns or throws something. */
+  /** Like `run`, for a task that returns or throws something. The code that awaits it counts as a part of the task. */
   call<T>(client: Requester, stage: Stage, task: () => T): T | Promise<T> {
-    if (this.isFree()) return this.runFor(client, task)
+    // A name alone may stand for many calls.
+    if (typeof client !== 'string' && client === this.#active && this.hasTime())
+      return this.runFor(client, task)
+    if (this.isFree() && this.#active === null) {
+      this.#active = client
+      void drainMicrotasks().then(this.#serveAll)
+      return this.runFor(client, task)
+    }
     return new Promise((resolve) => this.#enqueue(client, stage, () => resolve((async () => task())())))
+  }
+
+  /** Like `waiting.then(next)`, but the code that awaits it resumes in the client's turn, also after a failure. */
+  after<Value, T>(
+    client: Requester,
+    stage: Stage,
+    waiting: Promise<Value>,
+    next: (value: Value) => T | Promise<T>,
+  ): Promise<T> {
+    return waiting.then(
+      async (value) => await this.call(client, stage, () => next(value)),
+      (error) =>
+        this.call(client, stage, (): never => {
+          throw error
+        }),
+    )
   }
 
   /**
@@ -118,31 +151,45 @@ export class FairScheduler {
     const client = clientName(requester)
     const line = this.#lines[findKind(client)]
     const queues = line.get(client) ?? { send: [], encode: [], resume: [], handle: [], begin: [] }
-    queues[stage].push(() => this.runFor(requester, task))
+    queues[stage].push(() => {
+      this.#active = requester
+      this.runFor(requester, task)
+    })
     line.set(client, queues)
   }
 
   /** Gives the turn to the next client, and what it leaves to those after it. So clients get equal time, not equal tasks. */
-  readonly #nextTurn = async (): Promise<void> => {
+  readonly #nextTurn = (): void => {
     if (this.#givesWayToConnections()) return void setImmediate(this.#nextTurn)
     this.#endMs = null
-    if (this.#hasWaiting) this.#startTurn()
-    const waiting = [...this.#order].filter(({ size }) => size > 0)
-    const [first] = waiting
-    if (first !== undefined && this.#order.delete(first)) this.#order.add(first)
-    for (const line of waiting) {
-      await this.#serve(line)
-      if (!this.hasTime()) return
+    if (!this.#hasWaiting) return
+    this.#startTurn()
+    void this.#serveAll()
+  }
+
+  readonly #serveAll = async (): Promise<void> => {
+    while (this.#hasWaiting && this.hasTime()) {
+      const waiting = [...this.#order].filter(({ size }) => size > 0)
+      const [first] = waiting
+      if (first !== undefined && this.#order.delete(first)) this.#order.add(first)
+      for (const line of waiting) if (this.hasTime()) await this.#serve(line)
     }
+    this.#active = null
   }
 
   async #serve(line: Map<string, Queues>): Promise<void> {
     for (const [client, queues] of line) {
       for (let task = takeTask(queues); task !== undefined; task = takeTask(queues)) {
+        const isAlone = queues.resume.length === 0
         task()
-        // A task continues in promises. They must run first, or their time would not count.
-        await new Promise((resolve) => process.nextTick(resolve))
+        await drainMicrotasks()
         if (this.hasTime()) continue
+        // A long read lets one task pass in each turn. Otherwise, its client could neither cancel it nor renew a lease.
+        if (isAlone && queues.resume.length > 0) {
+          const passing = queues.handle.shift() ?? queues.begin.shift()
+          passing?.()
+          await drainMicrotasks()
+        }
         line.delete(client)
         if (stages.some((stage) => queues[stage].length > 0)) line.set(client, queues)
         return
@@ -151,6 +198,10 @@ export class FairScheduler {
     }
   }
 }
+
+/** Resolves when no microtask is left. A tick comes after them only if one of them has asked for it. */
+const drainMicrotasks = (): Promise<void> =>
+  new Promise((resolve) => void Promise.resolve().then(() => process.nextTick(resolve)))
 
 const takeTask = ({ send, encode, resume, handle, begin }: Queues): Task | undefined =>
   send.shift() ?? encode.shift() ?? resume.pop() ?? handle.shift() ?? begin.shift()

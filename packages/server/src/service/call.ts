@@ -18,7 +18,10 @@ export type ParsedCommands<M> = {
     : Commands<M>[Name]
 }
 
-/** The call of a query. */
+/**
+ * The call of a query. Code that awaits one of its methods resumes in the client's turn. If the client has gone, the
+ * methods throw instead, unless the call has already submitted a command.
+ */
 export interface QueryCall<M extends Machine = Machine, Context = unknown, Scopes extends string = never> {
   readonly node: ServiceNode<M>
   /** The result of the service's `setup` on this node. */

@@ -14,8 +14,7 @@ import type {
 import { Registry } from 'prom-client'
 import type { z } from 'zod'
 import type { Identities } from '../access/identities.ts'
-import { RequestError } from '../errors.ts'
-import { type FairScheduler, hasLeft, nobody } from '../overload/fair-scheduler.ts'
+import { type FairScheduler, nobody, stopIfLeft } from '../overload/fair-scheduler.ts'
 import type { HttpLimits } from '../overload/limits.ts'
 import type { Log } from '../overload/log-limits.ts'
 import { SharedReads } from '../overload/shared-reads.ts'
@@ -193,27 +192,35 @@ export class ServiceNode<M extends Machine = Machine> {
 
   /**
    * Linearizable read: `select` sees every command that was confirmed before this call. If the node is busy, `select`
-   * waits for the client's turn. So do all costly work in `select`, and call `read` before the handler's first `await`.
+   * and the code that awaits it wait for the client's turn. The node knows the client only before the handler's first
+   * `await`. `call.read` always knows it.
+   *
+   * @throws {RequestError} `cancelled`: the client has disconnected, or its credential was revoked
    */
   read<T>(select: (state: StateOf<M>) => T): Promise<T> {
-    const { majority, scheduler } = this.#host
-    const { client } = scheduler
-    majority.check()
-    return this.replica
-      .read((state) => state, { deadlineMs: this.limits.deadlineMs })
-      .then((state) => scheduler.call(client, 'handle', () => select(state)))
+    this.#host.majority.check()
+    const read = this.replica.read((state) => state, { deadlineMs: this.limits.deadlineMs })
+    return this.#afterRead(read, select)
   }
 
   /** Like `read`, for routes that need no state. It also works while the group runs an older version of the machine. */
   barrier(): Promise<void> {
     this.#host.majority.check()
-    return this.#barriers.read()
+    return this.#afterRead(this.#barriers.read(), () => {})
   }
 
   /** Like `barrier`, but through the ring, so that it notices a hung Corosync daemon. */
   probe(): Promise<void> {
     this.#host.majority.check()
-    return this.#probes.read()
+    return this.#afterRead(this.#probes.read(), () => {})
+  }
+
+  #afterRead<Value, T>(read: Promise<Value>, next: (value: Value) => T): Promise<T> {
+    const { client } = this.#host.scheduler
+    return this.after(read, (value) => {
+      stopIfLeft(client)
+      return next(value)
+    })
   }
 
   /** Like `read`. If `isStale` is true, returns this replica's own state without asking the group. */
@@ -235,15 +242,14 @@ export class ServiceNode<M extends Machine = Machine> {
     for (const item of items) {
       yield item
       if (!scheduler.hasTime()) await scheduler.call(client, stage, () => {})
-      if (hasLeft(client)) throw new RequestError(499, 'cancelled', 'The client has disconnected')
+      stopIfLeft(client)
     }
   }
 
   /** Like `waiting.then(next)`, but `next` runs in the client's turn. Call it before the handler's first `await`. */
   after<Value, T>(waiting: Promise<Value>, next: (value: Value) => T | Promise<T>): Promise<T> {
     const { scheduler } = this.#host
-    const { client } = scheduler
-    return waiting.then(async (value) => scheduler.call(client, 'handle', () => next(value)))
+    return scheduler.after(scheduler.client, 'handle', waiting, next)
   }
 
   /**

@@ -1,0 +1,117 @@
+// How the code of an operation continues after each wait of the framework.
+
+import { EventEmitter, once } from 'node:events'
+import { defineMachine, Table } from '@quorate/core'
+import { suite } from 'uvu'
+import { equal, is } from 'uvu/assert'
+import { z } from 'zod'
+import { RawSocket } from '../../../../test/support/raw-socket.ts'
+import { ScarceTurns } from '../../../../test/support/scarce-turns.ts'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
+import { patientLimits } from '../counter.test-support.ts'
+import { DevGroup, defineService, operationsOf } from '../index.ts'
+import type { Call } from '../service/call.ts'
+
+const machine = defineMachine({
+  name: 'waits',
+  version: 1,
+  initial: () => ({ rows: new Table([['a', 1]]), count: 0 }),
+  rejections: ['no'],
+  reducers: {
+    count: (state) => ++state.count,
+    reject(_state, _, ctx) {
+      throw ctx.rejection('no')
+    },
+  },
+})
+
+type Code = (call: Call<typeof machine>) => Promise<unknown>
+
+let code: Code
+const define = operationsOf<typeof machine>()
+const common = { role: 'client', waits: true, input: z.void(), result: z.unknown() } as const
+const service = defineService({
+  machine,
+  commands: { run: define.command({ ...common, run: (_, call) => code(call) }) },
+  queries: { look: define.query({ ...common, run: (_, call) => code(call as never) }) },
+})
+
+const callWaits = {
+  read: (call) => call.read(() => 0),
+  page: (call) => call.page({ limit: 1 }, ({ rows }) => rows),
+  until: (call) => call.until(() => true, Boolean),
+  submit: (call) => call.submit.count(),
+} satisfies Record<string, Code>
+
+const waits: Record<string, Code> = {
+  ...callWaits,
+  rejection: (call) => call.submit.reject(),
+  wake(call) {
+    const before = call.node.state.count
+    void call.node.submit.count()
+    return call.until(({ count }) => count > before, Boolean)
+  },
+  'node.read': ({ node }) => node.read(() => 0),
+  'node.barrier': ({ node }) => node.barrier(),
+  'node.probe': ({ node }) => node.probe(),
+  'node.after': ({ node }) => node.after(Promise.resolve(), () => 0),
+}
+
+const test = suite('resumption')
+const gate = new EventEmitter().setMaxListeners(0)
+let group: DevGroup<typeof machine>
+
+test.before(async () => {
+  group = await DevGroup.open(service, { log: null, limits: patientLimits })
+})
+test.after(() => group.close())
+
+const calls = 20
+
+/** Lets all calls of a frame start their wait concurrently. Returns how many have continued in one turn. */
+async function countPerTurn(wait: Code, path: string, options: object): Promise<number> {
+  using socket = await RawSocket.open(group.url(1))
+  using turns = new ScarceTurns()
+  code = (call) => once(gate, 'open').then(() => wait(call).finally(turns.step))
+  socket.sendFrame(calls, path, { options })
+  await waitUntil(() => gate.listenerCount('open') === calls)
+  gate.emit('open')
+  await waitUntil(() => turns.steps === calls)
+  return turns.stepsPerTurnMax
+}
+
+test("the code after each wait of the framework counts for the node's turn", async () => {
+  const counts: Record<string, number> = {
+    stale: await countPerTurn(callWaits.read, '/queries/look', { stale: true }),
+  }
+  for (const [name, wait] of Object.entries(waits))
+    counts[name] = await countPerTurn(wait, '/commands/run', { holdMs: 50_000 })
+  equal(
+    Object.entries(counts).filter(([, count]) => count !== 1),
+    [],
+  )
+})
+
+/** Returns whether a call gets past a wait, if its client has gone after the step `first`. */
+async function continuesAlone(first: Code, wait: Code): Promise<boolean> {
+  using socket = await RawSocket.open(group.url(1))
+  code = async (call) => {
+    await first(call)
+    socket.webSocket.terminate()
+    await waitUntil(() => call.isClosed)
+    const [{ status }] = await Promise.allSettled([wait(call)])
+    gate.emit('settled', status)
+  }
+  socket.sendFrame(1, '/commands/run')
+  const [status] = await once(gate, 'settled')
+  return status === 'fulfilled'
+}
+
+test('a call stops if its client has gone, unless it has submitted its command', async () => {
+  for (const [name, wait] of Object.entries(callWaits)) {
+    is(await continuesAlone(callWaits.read, wait), false, name)
+    if (name !== 'submit') is(await continuesAlone(callWaits.submit, wait), true, name)
+  }
+})
+
+test.run()
