@@ -75,6 +75,7 @@ const service = defineService({
     }),
   },
   events: 'client',
+  userEvents: () => true,
 })
 
 for (const webSocket of [true, false]) {
@@ -144,7 +145,7 @@ for (const webSocket of [true, false]) {
       (await slow).map(({ status }) => status),
       ['fulfilled', 'rejected'],
     )
-    await waitUntil(() => group.node(1).replica.state.count === before + 202)
+    is(await client.query.total(), before + 201, 'The abandoned call has stopped before its command')
   })
 
   test('a token that is new each time prevents neither a failover nor a failure', async () => {
