@@ -28,7 +28,8 @@ export type {
   Started,
   When,
 } from './machine/context.ts'
-export { isCron, type MissedRuns } from './machine/cron/cron.ts'
+export { isCron, type MissedRuns, nextCronTimes } from './machine/cron/cron.ts'
+export type { CronTimesOptions } from './machine/cron/expression.ts'
 export { estimateRowBytes } from './machine/data/size.ts'
 export { declareEvents, type EventDeclaration } from './machine/declare-events.ts'
 export {
@@ -103,6 +104,7 @@ export type { VoteLock } from './ports/vote-lock.ts'
 export type { Conflict, Evidence, Obstacle } from './protocol/output.ts'
 export type { ReplayProgress } from './replica/apply.ts'
 export type { CallOptions, SubmitOptions } from './replica/call-options.ts'
+export { checkSignalOption } from './replica/call-options.ts'
 export type { Tunables } from './replica/change-bounds.ts'
 export { describeObstacle, describeWarning } from './replica/describe.ts'
 export type { DrainOptions, NodeDrain, ResumeOptions } from './replica/drains.ts'

@@ -1,7 +1,6 @@
 // Exports of `@quorate/core/internal`: what only our own packages need. Any release may change them.
 
 export { isUserName, userShare } from './machine/caller.ts'
-export { nextCronTimes } from './machine/cron/cron.ts'
 export { defaultMachineLimits } from './machine/define-machine.ts'
 export { runGuarded } from './machine/determinism/guard.ts'
 export { findPoolBytesMax } from './machine/idempotency.ts'
@@ -14,4 +13,3 @@ export { guardByDefault } from './machine/replicated-state.ts'
 export { SettingsSchema } from './machine/settings/schema.ts'
 export { describeRing } from './model/identity.ts'
 export { defaultReplicaLimits, defaultReplicaTimeouts } from './model/limits-and-timeouts.ts'
-export { checkSignalOption } from './replica/call-options.ts'

@@ -1,8 +1,6 @@
 // Exports of `@quorate/server/internal`: what only our own packages need. Any release may change them.
 
 export type { TokenOptions } from './access/identities.ts'
-export { checkUnrestricted } from './access/prefixes.ts'
-export { checkRule } from './access/rules.ts'
 export {
   type RpcCall,
   RpcError,
@@ -13,10 +11,8 @@ export {
   type StreamItem,
 } from './adapters/grpc/calls.ts'
 export { allowRpc, beginHttpCall } from './adapters/grpc/over-http.ts'
-export { condition, conditionOf, tagOf } from './adapters/http/conditions.ts'
 export { listen } from './adapters/http/listen.ts'
 export { openOperatorSocket } from './adapters/http/operator-socket.ts'
-export { stale } from './adapters/http/schemas.ts'
 export { findCa } from './adapters/tls/ca.ts'
 export { Tls, type TlsPaths } from './adapters/tls/files.ts'
 export { changeVoters } from './admin/members/voters.ts'
@@ -29,10 +25,8 @@ export { failAfterChange } from './dispatch/failures.ts'
 export { CommandWindow } from './overload/command-window.ts'
 export { FairScheduler } from './overload/fair-scheduler.ts'
 export { measureJson } from './overload/json-values.ts'
-export { type HttpLimits, hasShare, Quota, searchMs } from './overload/limits.ts'
-export { cliName, phraseForCli } from './service/cli-name.ts'
+export { type HttpLimits, Quota, searchMs } from './overload/limits.ts'
+export { phraseForCli } from './service/cli-name.ts'
 export { defineStatelessService, type ServicePart } from './service/define-service.ts'
-export { pageLengthMax, reportNames } from './service/pages.ts'
-export { checkQuota, type NewEvent } from './service/reports.ts'
-export { strict } from './service/schemas.ts'
+export type { NewEvent } from './service/reports.ts'
 export { type Wait, Waits } from './service/waits.ts'

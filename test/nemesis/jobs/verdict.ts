@@ -1,7 +1,7 @@
 // Compares what the commands have recorded, and what the group's history says, with the policies of the jobs.
 
 import type { JobSpec, RunInfo } from '@quorate/client'
-import { nextCronTimes } from '@quorate/core/internal'
+import { nextCronTimes } from '@quorate/core'
 import type { RecordedAttempt } from './jobs.ts'
 
 /** The README of the jobs says that a run is not started again after so many losses. */

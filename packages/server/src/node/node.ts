@@ -3,6 +3,7 @@
 import { type Cmap, liveConfig, MemoryMap, nodeList, quorum, type WritableMap } from '@quorate/cmap-config'
 import { LocalMap } from '@quorate/cmap-config/internal'
 import {
+  checkSignalOption,
   type Machine,
   openReplica,
   type Replica,
@@ -10,7 +11,6 @@ import {
   type Storage,
   type Transport,
 } from '@quorate/core'
-import { checkSignalOption } from '@quorate/core/internal'
 import type { FileStorage } from '@quorate/storage'
 import { pino } from 'pino'
 import { Registry } from 'prom-client'

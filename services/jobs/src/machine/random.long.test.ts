@@ -1,8 +1,7 @@
 // Plays random commands, lost nodes, outages and wrong clocks. QUORATE_JOB_SEEDS=500 plays 500 seeds.
 
 import type { JobSpec } from '@quorate/client'
-import { Rejection } from '@quorate/core'
-import { nextCronTimes } from '@quorate/core/internal'
+import { nextCronTimes, Rejection } from '@quorate/core'
 import { Random } from '@quorate/testkit/simulation'
 import { suite } from 'uvu'
 import { equal, ok } from 'uvu/assert'

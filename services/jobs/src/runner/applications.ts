@@ -9,8 +9,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { HandlerRun, RunLease } from '@quorate/client'
-import { type Identity, Scope } from '@quorate/server'
-import { hasShare } from '@quorate/server/internal'
+import { hasShare, type Identity, Scope } from '@quorate/server'
 import { labelsMax } from '../machine/nodes.ts'
 import type { AttemptResult } from '../machine/state.ts'
 import { lost, type RunAttempt } from './attempt.ts'

@@ -1,7 +1,6 @@
 // The next times at which jobs are due. The replica knows the first few of each job, and later ones are computed here.
 
-import { isCron } from '@quorate/core'
-import { nextCronTimes } from '@quorate/core/internal'
+import { isCron, nextCronTimes } from '@quorate/core'
 import { dueTimer } from '../machine/jobs.ts'
 import type { JobsReplica } from '../machine/machine.ts'
 import { policyOf } from '../machine/policy.ts'

@@ -1,8 +1,7 @@
 // Metrics of the locks. The number of grants differs between nodes. All other metrics are the
 // same on all nodes that are up to date.
 
-import { addGauges } from '@quorate/server'
-import { checkQuota } from '@quorate/server/internal'
+import { addGauges, checkQuota } from '@quorate/server'
 import { Counter } from 'prom-client'
 import type { LockEvent } from '../machine/events.ts'
 import type { LockNode } from './define.ts'

@@ -1,7 +1,8 @@
 // etcd's interfaces on a node: the table of its methods, for gRPC and for the JSON gateway.
 
+import { cliName } from '@quorate/server'
 import type { Routes } from '@quorate/server/http'
-import { cliName, RpcError, type RpcMethod } from '@quorate/server/internal'
+import { RpcError, type RpcMethod } from '@quorate/server/internal'
 import protobuf, { type Type } from 'protobufjs'
 import type { KeyValueStore, StoreHost } from '../server/key-value-store.ts'
 import { electionMethods, lockMethods } from './concurrency.ts'

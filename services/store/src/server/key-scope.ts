@@ -1,7 +1,6 @@
 // The keys that an identity may use, as ranges of bytes.
 
-import { type Identity, RequestError, Scope } from '@quorate/server'
-import { hasShare } from '@quorate/server/internal'
+import { hasShare, type Identity, RequestError, Scope } from '@quorate/server'
 import {
   type Caller,
   contains,

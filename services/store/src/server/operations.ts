@@ -1,8 +1,16 @@
 // The operations of the store. For curl, single keys also have hand-written routes: see routes.ts.
 
 import type { ImportedKey, ImportedLease, KeyContent } from '@quorate/client'
-import { type Identity, operationsOf, pageFields, pageOf, RequestError } from '@quorate/server'
-import { checkRule, cliName, strict } from '@quorate/server/internal'
+import {
+  cliName,
+  hasShare,
+  type Identity,
+  operationsOf,
+  pageFields,
+  pageOf,
+  RequestError,
+  strict,
+} from '@quorate/server'
 import { z } from 'zod'
 import { checkCompaction, checkRevision } from '../machine/compaction.ts'
 import { checkPart, type ImportInput } from '../machine/import.ts'
@@ -318,7 +326,8 @@ export const queries = {
     result: z.void(),
     async run({ replaces, ...growth }, { context, node, identity }) {
       const replaced = replaces === undefined ? null : withPrefix(encodeKey(replaces))
-      if (replaced !== null) checkRule(identity, { role: 'operator', prefixes: 'unrestricted' })
+      if (replaced !== null && hasShare(identity))
+        throw new RequestError(403, 'forbidden', 'Replacing keys needs the role operator, without prefixes')
       await node.read((state) =>
         context.finish(checkGrowth(node, state, { ...growth, replaced }, callerOf(identity))),
       )

@@ -1,7 +1,6 @@
 // Tells operators that the store is nearly full, and shows its size to monitors.
 
-import { addGauges, type FoundProblem } from '@quorate/server'
-import { checkQuota } from '@quorate/server/internal'
+import { addGauges, checkQuota, type FoundProblem } from '@quorate/server'
 import { findQuota, findShare, isFull, roomAdvice } from '../machine/quotas.ts'
 import type { StoreNode } from './key-value-store.ts'
 

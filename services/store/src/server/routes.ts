@@ -1,8 +1,15 @@
 // The routes `/keys/KEY`. Unlike the operations, they let curl send a value as it is, and use HTTP's conditions.
 
-import { RequestError } from '@quorate/server'
-import { allow, failures, idempotencyHeaders, type Routes } from '@quorate/server/http'
-import { conditionOf, stale, strict, tagOf } from '@quorate/server/internal'
+import { RequestError, strict } from '@quorate/server'
+import {
+  allow,
+  conditionOf,
+  failures,
+  idempotencyHeaders,
+  type Routes,
+  stale,
+  tagOf,
+} from '@quorate/server/http'
 import type { FastifyRequest } from 'fastify'
 import { z } from 'zod'
 import { requestBytesLimit } from '../machine/settings.ts'

@@ -1,7 +1,6 @@
 // Starts a node with everything that it needs on its host. `serve` adds a command line, signals and systemd to this.
 
-import type { Machine, Replica } from '@quorate/core'
-import { checkSignalOption } from '@quorate/core/internal'
+import { checkSignalOption, type Machine, type Replica } from '@quorate/core'
 import { pino } from 'pino'
 import type { Service } from '../../service/define-service.ts'
 import type { ServiceNode } from '../../service/service-node.ts'

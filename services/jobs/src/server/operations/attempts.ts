@@ -1,7 +1,6 @@
 // Operations for applications, which perform jobs with handlers: see ../../runner/applications.ts.
 
-import { RequestError } from '@quorate/server'
-import { strict } from '@quorate/server/internal'
+import { RequestError, strict } from '@quorate/server'
 import { z } from 'zod'
 import { jobName } from '../../machine/job-spec.ts'
 import { define } from '../define.ts'

@@ -1,7 +1,6 @@
 // Operations that show the past and future runs of all jobs, and report changes.
 
-import type { Since } from '@quorate/server'
-import { reportNames, strict } from '@quorate/server/internal'
+import { reportNames, type Since, strict } from '@quorate/server'
 import { z } from 'zod'
 import { isPresent, label } from '../../machine/nodes.ts'
 import type { ReadonlyJobsState, Run } from '../../machine/state.ts'

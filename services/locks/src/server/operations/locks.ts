@@ -1,7 +1,6 @@
 // Operations that show, validate and follow locks.
 
-import { pageFields, pageOf } from '@quorate/server'
-import { reportNames, strict } from '@quorate/server/internal'
+import { pageFields, pageOf, reportNames, strict } from '@quorate/server'
 import { z } from 'zod'
 import { lockName } from '../../machine/names.ts'
 import { tokenKey } from '../../machine/state.ts'

@@ -1,7 +1,6 @@
 // Operations by which sessions acquire and release locks.
 
-import type { QueryCall } from '@quorate/server'
-import { strict } from '@quorate/server/internal'
+import { type QueryCall, strict } from '@quorate/server'
 import { z } from 'zod'
 import type { RequestName } from '../../machine/acquire.ts'
 import { rejectDeadlock } from '../../machine/deadlock.ts'

@@ -2,8 +2,7 @@
 
 import { createHash, randomUUID } from 'node:crypto'
 import { shortSessionWarning } from '@quorate/client/shared'
-import { pageFields, pageOf } from '@quorate/server'
-import { strict } from '@quorate/server/internal'
+import { pageFields, pageOf, strict } from '@quorate/server'
 import { z } from 'zod'
 import type { LockEvent } from '../../machine/events.ts'
 import { name } from '../../machine/names.ts'
