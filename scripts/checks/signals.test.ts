@@ -6,7 +6,7 @@ import { setImmediate } from 'node:timers/promises'
 import { connect, downloadBackup, JobClient, LockClient, StoreClient } from '@quorate/client'
 import { Nodes, pause, readBatches, ServiceCalls, typedJson } from '@quorate/client/base'
 import { liveConfig, MemoryMap } from '@quorate/cmap-config'
-import { openReplica } from '@quorate/core'
+import { checkSignalOption, openReplica } from '@quorate/core'
 import { Lease } from '@quorate/lease'
 import { spawnLeased } from '@quorate/lease/process'
 import { lockHolder, lockService } from '@quorate/locks'
@@ -99,6 +99,7 @@ test('each call with the option signal rejects other forms, and shows the right 
     'StartedNode.drain': (options) => node.drain(options),
     'StoreClient.watch': (options) => store.watch('', options),
     backUp: (options) => backUp(unused, unused, options),
+    checkSignalOption,
     downloadBackup: (options) => downloadBackup(options).next(),
     openNode: (options) => openNode(lockService, options),
     openReplica: (options) => openReplica(options),

@@ -44,6 +44,9 @@ function omitDescriptions(schema: Schema): Schema {
   return { ...schema, properties: Object.fromEntries(fields) }
 }
 
+/** These watches yield changes of rows. The OpenAPI document describes one row, and cannot tell it from a value. */
+const rowWatches = ['/watches/locks/locks']
+
 export async function generateClientTypes(url: string): Promise<string> {
   const { paths } = (await (await fetch(`${url}/openapi.json`)).json()) as {
     readonly paths: Readonly<Record<string, Readonly<Record<string, Operation>>>>
@@ -57,7 +60,9 @@ export async function generateClientTypes(url: string): Promise<string> {
       // The operation's summary suffices, and the OpenAPI document describes the fields of its input.
       const input = given && omitDescriptions(given)
       const result = kind === 'commands' || kind === 'queries' ? response?.properties?.['result'] : response
-      const signature = `(${input ? `input: ${types.format(input)}` : 'input?: undefined'}): ${result ? types.format(result) : 'undefined'}`
+      const value = result ? types.format(result) : 'undefined'
+      const returned = rowWatches.includes(path) ? `readonly Change<${value}>[]` : value
+      const signature = `(${input ? `input: ${types.format(input)}` : 'input?: undefined'}): ${returned}`
       if (namespace === undefined || method !== 'post') continue
       const service = services.get(namespace) ?? { commands: [], queries: [], watches: [] }
       services.set(namespace, service)
@@ -67,7 +72,7 @@ export async function generateClientTypes(url: string): Promise<string> {
   const header = "// Generated from the services' schemas. To update it, run: npm run docs -- --reference"
   const text = [
     header,
-    "import type { Page } from './base/calls.ts'",
+    "import type { Page } from './base/calls.ts'\nimport type { Change } from './base/watches.ts'",
     ...[...services].map(formatService),
     ...types.declare(),
   ].join('\n\n')

@@ -1,6 +1,7 @@
 // Generated from the services' schemas. To update it, run: npm run docs -- --reference
 
 import type { Page } from './base/calls.ts'
+import type { Change } from './base/watches.ts'
 
 /** The operations of the service with the namespace `admin`. */
 export interface AdminOperations {
@@ -313,6 +314,8 @@ export interface LocksOperations {
       | { readonly type: 'check' }
       | { readonly type: 'lost'; readonly id: string; readonly reason: 'session-ended' | 'forced' }
       | { readonly type: 'session-ended'; readonly reason: 'closed' | 'expired' | 'ended-by-operator' }
+    /** Reports the locks in use as `list` shows them, and then their changes. */
+    locks(input: { readonly prefix?: string | undefined }): readonly Change<LockInfo>[]
     /** Reports the names of the locks that have changed. After `null`, any lock may have changed. */
     changes(input: { readonly prefix?: string | undefined }): readonly string[] | null
   }

@@ -66,6 +66,7 @@ const operatorActions: readonly Action<LockClient>[] = [
     await sleep(session.ttlMs, null, { signal }).catch(() => {})
     assert.ok(signal.aborted, 'A holder has not noticed the end of its session')
     await client.part('locks').query.audit({})
+    await takeFirst(client.part('locks').watch.changes({}))
   },
   async (_, { client }) => {
     // A real pause could remain after a harsh run, and block all other callers.

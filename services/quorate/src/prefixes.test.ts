@@ -1,6 +1,6 @@
 // Permissions in situations that the sweep of all routes (sweeps/permissions.test.ts) does not reach.
 
-import type { HandlerRun, RunInfo } from '@quorate/client'
+import { type HandlerRun, LockClient, type RunInfo } from '@quorate/client'
 import { DevGroup } from '@quorate/server'
 import { suite } from 'uvu'
 import { equal, is, not } from 'uvu/assert'
@@ -56,6 +56,23 @@ test('the report of a deadlock leaves out foreign locks', async () => {
     [error.code, error.data.cycle.map(({ lock }: { lock: string }) => lock)],
     ['deadlock', ['app/b', 'app/a']],
   )
+})
+
+test('a watch of locks reports neither foreign locks nor their release', async () => {
+  const open = (person: Person) =>
+    new LockClient({ urls: [group.url(1)], token: tokens[person], responseTimeoutMs: 60_000 })
+  await using root = open('root')
+  await using ann = open('ann')
+  const foreign = await root.acquire('alien')
+  await root.acquire('app/0')
+  const watch = ann.watch('')
+  is((await watch.next()).value.lock, 'app/0')
+  await foreign.release()
+  await root.acquire('app/last')
+  for await (const { lock } of watch) {
+    is(lock.slice(0, 4), 'app/')
+    if (lock === 'app/last') break
+  }
 })
 
 const putJob = (person: Person, job: string, spec: object) =>

@@ -3,32 +3,32 @@ import { test } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
 import { readAhead } from './read-ahead.ts'
 
-test('a slow caller receives each unread item once, and then the error of the source', async () => {
-  async function* source(): AsyncGenerator<string | null> {
-    yield* ['a', 'b', null, 'a', 'c', null, 'a']
+test('a slow caller receives the last item of each key, and then the error of the source', async () => {
+  async function* source(): AsyncGenerator<{ key: string; place: number }> {
+    yield* ['a', 'b', 'a', 'c', 'a'].map((key, place) => ({ key, place }))
     throw 'broken'
   }
   const received: unknown[] = []
   const read = async (): Promise<void> => {
     for await (const item of readAhead(source, new AbortController().signal)) {
-      received.push(item)
+      received.push(`${item.key}${item.place}`)
       await turn()
     }
   }
   is(await read().catch((reason) => reason), 'broken')
-  equal(received, ['a', 'b', 'a', 'c', null])
+  equal(received, ['a0', 'b1', 'a4', 'c3'])
 })
 
 test('a source waits for its caller while very many items are unread', async () => {
   let count = 0
-  async function* source(): AsyncGenerator<string> {
+  async function* source(): AsyncGenerator<{ key: string }> {
     for (; count < 30_000; count++) {
       if (count % 1_000 === 0) await turn()
-      yield `${count}`
+      yield { key: `${count}` }
     }
   }
   const items = readAhead(source, new AbortController().signal)
-  is((await items.next()).value, '0')
+  is((await items.next()).value?.key, '0')
   for (let turns = 0; turns < 100; turns++) await turn()
   ok(count <= 10_001, `${count}`)
   let received = 1
@@ -36,9 +36,9 @@ test('a source waits for its caller while very many items are unread', async () 
   is(received, 30_000)
 })
 
-test('an unread item is skipped, even while very many items are unread', async () => {
-  async function* source(): AsyncGenerator<string> {
-    for (let count = 0; count < 20_000; count++) yield `${count % 10_000}`
+test('an unread item is replaced, even while very many items are unread', async () => {
+  async function* source(): AsyncGenerator<{ key: string }> {
+    for (let count = 0; count < 20_000; count++) yield { key: `${count % 10_000}` }
   }
   const received: unknown[] = []
   for await (const item of readAhead(source, new AbortController().signal)) {
@@ -50,9 +50,9 @@ test('an unread item is skipped, even while very many items are unread', async (
 
 test('if the caller stops reading while very many items are unread, the source still ends', async () => {
   let hasEnded = false
-  async function* source(): AsyncGenerator<string> {
+  async function* source(): AsyncGenerator<{ key: string }> {
     try {
-      for (let count = 0; count < 30_000; count++) yield `${count}`
+      for (let count = 0; count < 30_000; count++) yield { key: `${count}` }
     } finally {
       hasEnded = true
     }
@@ -68,9 +68,9 @@ test('if the caller stops reading while very many items are unread, the source s
 
 test('a source is ended when its caller stops reading, or when the signal fires', async () => {
   const ends: unknown[] = []
-  async function* source(signal: AbortSignal): AsyncGenerator<string> {
+  async function* source(signal: AbortSignal): AsyncGenerator<{ key: string }> {
     signal.addEventListener('abort', () => ends.push(signal.reason))
-    yield* ['a', 'b']
+    yield* [{ key: 'a' }, { key: 'b' }]
   }
   for await (const _ of readAhead(source, new AbortController().signal)) break
   is(ends.length, 1)

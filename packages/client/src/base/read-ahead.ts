@@ -6,28 +6,27 @@ const unreadMax = 10_000
 
 /**
  * Yields the items of a source, and reads further ones while the caller is busy. Otherwise, a slow caller would fall
- * behind, until the node disconnects it. An item that is already unread is skipped, but `null` moves to the end.
+ * behind. An item replaces an unread one with the same key, and takes its place in the order.
  *
  * @param open returns the source, which ends when its signal fires
  * @throws what the source throws, or the signal's reason
  */
-export async function* readAhead(
-  open: (signal: AbortSignal) => AsyncIterable<string | null>,
+export async function* readAhead<Item extends { readonly key: string }>(
+  open: (signal: AbortSignal) => AsyncIterable<Item>,
   signal: AbortSignal | undefined,
-): AsyncGenerator<string | null, void> {
+): AsyncGenerator<Item, void> {
   const reading = new Lease({ signal })
-  const unread = new Set<string | null>()
+  const unread = new Map<string, Item>()
   let hasEnded = false
   let wake = (): void => {}
   let makeRoom = (): void => {}
   const read = async (): Promise<void> => {
     for await (const item of open(reading.signal)) {
-      if (item === null) unread.delete(item)
-      if (unread.size >= unreadMax && !unread.has(item) && !reading.signal.aborted)
+      if (unread.size >= unreadMax && !unread.has(item.key) && !reading.signal.aborted)
         await new Promise<void>((resolve) => {
           makeRoom = resolve
         })
-      unread.add(item)
+      unread.set(item.key, item)
       wake()
     }
   }
@@ -40,9 +39,9 @@ export async function* readAhead(
   try {
     for (;;) {
       throwIfAborted(signal)
-      const [next] = unread
+      const [next] = unread.values()
       if (next !== undefined) {
-        unread.delete(next)
+        unread.delete(next.key)
         makeRoom()
         yield next
       } else if (hasEnded) return await end

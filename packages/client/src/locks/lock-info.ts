@@ -1,6 +1,8 @@
 // Follows who holds locks and who waits for them.
 
+import { throwIfAborted } from '../base/abort.ts'
 import { readAhead } from '../base/read-ahead.ts'
+import type { Change } from '../base/watches.ts'
 import type { LockInfo } from '../types.ts'
 import { holdMs, type LockCalls } from './commands.ts'
 
@@ -24,25 +26,24 @@ export async function* watch(
   prefix: string,
   signal?: AbortSignal,
 ): AsyncGenerator<LockInfo> {
-  const seen = new Set<string>()
-  // A watch that has started survives a dead host.
-  const retry = { signal, untilMs: Number.POSITIVE_INFINITY }
-  async function* readNames(end: AbortSignal): AsyncGenerator<string | null> {
-    for await (const { value } of calls.stream('changes', () => ({ prefix }), { signal: end }))
-      yield* value ?? [null]
+  async function* readChanges(end: AbortSignal): AsyncGenerator<Change<LockInfo>> {
+    for await (const changes of calls.watch('locks', { prefix }, { signal: end })) yield* changes
   }
-  for await (const changed of readAhead(readNames, signal)) {
-    if (changed === null) for await (const { lock } of calls.list('list', { prefix }, retry)) seen.add(lock)
-    else seen.add(changed)
-    // If events were missed, also yield the locks that were in use before: they may be free now.
-    for (const lock of changed === null ? [...seen] : [changed]) {
-      const view = await calls.query('get', { lock }, retry)
-      if (isUnused(view)) seen.delete(lock)
-      yield view
-    }
+  for await (const { key, after } of readAhead(readChanges, signal)) {
+    throwIfAborted(calls.nodes.closed)
+    yield after ?? showUnused(key)
   }
 }
 
-/** Returns whether the lock is unused. `list` leaves out unused locks. */
-const isUnused = ({ used, sharers, waiting, delayedUntilMs, values }: LockInfo): boolean =>
-  used + sharers + waiting + delayedUntilMs + Object.keys(values).length === 0
+/** The service stores nothing of an unused lock. */
+const showUnused = (lock: string): LockInfo => ({
+  lock,
+  permits: 0,
+  used: 0,
+  sharers: 0,
+  waiting: 0,
+  delayedUntilMs: 0,
+  values: {},
+  holders: [],
+  waiters: [],
+})

@@ -99,6 +99,26 @@ const service = defineService({
     limited: ({ flags }) => flags.range({ limit: 1 }) as unknown,
     sometimes: ({ flags, chosen }) => (chosen === 'nothing' ? null : flags.prefix('s/')) as unknown,
     orNone: ({ flags, chosen }) => (chosen === 'nothing' ? flags.range({ below: '' }) : flags.prefix('s/')),
+    shown: define.watch({
+      role: 'reader',
+      input: z.void(),
+      result: flag.pick({ text: true }),
+      open: (_, call) =>
+        call.follow(
+          ({ flags }) => flags.prefix('shown/'),
+          ({ owner, text }) => (owner === call.caller.claims?.org ? { text: text.toUpperCase() } : undefined),
+        ),
+    }),
+    joined: define.watch({
+      role: 'reader',
+      input: z.void(),
+      result: flag,
+      open: (_, call) =>
+        call.follow(
+          ({ flags }) => flags.prefix('joined/'),
+          (_, key, { flags }) => flags.get(`details/${key}`),
+        ),
+    }),
     ofNode: define.watch({
       role: 'reader',
       input: z.string(),
@@ -237,6 +257,37 @@ test('a watch that resumes for a caller with other claims shows the data of thes
     equal((await resume(group, name, 'acme', position)).events, [])
     equal((await resume(group, name, 'beta', position)).events, expected)
   }
+})
+
+test('show reshapes rows, and hides all changes that the caller cannot see', async ({ group, submit }) => {
+  await using client = open(group, 'ann')
+  await submit.set({ 'shown/1': row('a', 'ann'), 'shown/2': row('b', 'bob'), 'shown/3': row('c', 'bob') })
+  const watch = client.watch.shown()
+  is(show(await read(watch)), 'shown/1=A')
+  await submit.set({ 'shown/1': row('A', 'ann'), 'shown/2': row('d', 'bob'), 'shown/3': null })
+  await submit.set({ 'shown/2': row('d', 'ann') })
+  is(show(await read(watch)), 'shown/2=D')
+  await submit.set({ 'shown/1': row('A', 'bob'), 'shown/2': null })
+  is(show(await read(watch)), 'shown/1=- shown/2=-')
+})
+
+test('shown rows resume for the same caller, and start over for another', async ({ group, submit }) => {
+  await submit.set({ 'shown/4': row('a', 'acme'), 'shown/5': row('b', 'beta') })
+  const { position } = await resume(group, 'shown', 'acme')
+  await submit.set({ 'shown/6': row('c', 'acme') })
+  equal((await resume(group, 'shown', 'acme', position)).events, ['C'])
+  equal((await resume(group, 'shown', 'beta', position)).events, ['start-over', 'B'])
+})
+
+test('show may read other rows, but only if they change together with its own', async ({ group, submit }) => {
+  await using client = open(group)
+  await submit.set({ 'joined/1': row('1'), 'details/joined/1': row('a') })
+  const watch = client.watch.joined()
+  is(show(await read(watch)), 'joined/1=a')
+  await submit.set({ 'joined/1': row('2'), 'details/joined/1': row('b') })
+  is(show(await read(watch)), 'joined/1=b')
+  await submit.set({ 'details/joined/1': row('c') })
+  match((await watch.next().catch((error) => error)).message, 'change the row, too')
 })
 
 test('an entry wakes only the watches and the blocking commands that it concerns', async ({

@@ -5,6 +5,7 @@ import { createHash } from 'node:crypto'
 import { Selection } from '@quorate/core/internal'
 import { eventText } from './event-streams.ts'
 import { type FeedOptions, HistoryFeed, type Position } from './history-feed.ts'
+import type { ShownRows } from './shown-rows.ts'
 
 /** The rows that are on their way to the client. */
 interface Step {
@@ -17,13 +18,16 @@ interface Step {
 
 export class LiveQuery extends HistoryFeed {
   readonly #select: (state: unknown) => unknown
+  /** `null` if the client gets the rows as they are. */
+  readonly #shown: ShownRows | null
   #step: Step | null = null
   /** True until the client knows that it is up to date. It gets a position then, even if nothing has changed. */
   #isOpening = true
 
-  constructor(select: (state: unknown) => unknown, options: FeedOptions) {
+  constructor(select: (state: unknown) => unknown, shown: ShownRows | null, options: FeedOptions) {
     super(options)
     this.#select = select
+    this.#shown = shown
   }
 
   protected get isAtPosition(): boolean {
@@ -66,12 +70,17 @@ export class LiveQuery extends HistoryFeed {
     this.wait?.cancel()
     const { result, wait } = waits.track((state) => {
       const value = this.#select(state)
-      return Selection.of(value) ?? format('value', value)
+      const selection = Selection.of(value)
+      if (this.#shown === null) return selection ?? format('value', value)
+      if (selection === null)
+        throw new TypeError('With show, a watch must return a table, or its range, prefix or where')
+      this.#shown.trackSample(selection, history.at(history.last), state)
+      return selection
     }, wake)
     this.wait = wait
     const earlier = this.position
     const isValue = typeof result === 'string'
-    const digest = `${isValue ? 'v' : 'r'}${hash(isValue ? result : result.id)}`
+    const digest = `${isValue ? 'v' : 'r'}${hash(isValue ? result : result.id + (this.#shown?.id ?? ''))}`
     if (
       earlier !== null &&
       !this.#isOpening &&
@@ -84,6 +93,7 @@ export class LiveQuery extends HistoryFeed {
     const now = { epoch: waits.epoch, index: history.last, digest }
     if (isValue) return this.#sendValue(result, earlier, now)
     if (earlier?.digest === digest && this.#isKnown(earlier) && !isTorn) {
+      this.#shown?.check(result, { earlier: history.at(earlier.index), later: history.at(now.index) })
       this.#step = { selection: result, changes: { to: now.index }, listing: this.#step?.listing ?? null }
       return ''
     }
@@ -102,11 +112,11 @@ export class LiveQuery extends HistoryFeed {
   *#sendChanges(step: Step, changes: NonNullable<Step['changes']>): Iterable<string> {
     const { history, format } = this.options
     const position = this.position as Position
-    for (const change of step.selection.compare(
-      history.at(position.index),
-      history.at(changes.to),
-      changes.lastKey,
-    )) {
+    const states = { earlier: history.at(position.index), later: history.at(changes.to) }
+    const compared =
+      this.#shown?.compare(step.selection, states, changes.lastKey, step.listing === null) ??
+      step.selection.compare(states.earlier, states.later, changes.lastKey)
+    for (const change of compared) {
       const isChange = typeof change !== 'string'
       changes.lastKey = isChange ? change.key : change
       changes.hasSent ||= isChange
@@ -121,9 +131,11 @@ export class LiveQuery extends HistoryFeed {
     const { history, format } = this.options
     const position = this.position as Position
     const progress = listing as NonNullable<Step['listing']>
-    for (const [cursor, after, key] of selection.list(history.at(position.index), progress.cursor)) {
+    const state = history.at(position.index)
+    for (const [cursor, row, key] of selection.list(state, progress.cursor)) {
       progress.cursor = cursor
-      yield format('change', { key, after })
+      const after = this.#shown === null ? row : this.#shown.show(row, key, state)
+      yield after === undefined ? '' : format('change', { key, after })
     }
     yield this.#finish(position, true)
   }

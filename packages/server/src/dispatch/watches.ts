@@ -1,6 +1,7 @@
 // Opens the stream of a watch.
 
 import type { Readable } from 'node:stream'
+import { typedJson } from '@quorate/client/base'
 import { Selection } from '@quorate/core/internal'
 import type { WatchCall } from '../service/call.ts'
 import type { Feed, Followed, FollowedEvents, Since, WatchOperation } from '../service/operation.ts'
@@ -15,6 +16,7 @@ import { guardRead } from './guarded-reads.ts'
 import { MachineEvents } from './history-feed.ts'
 import { LiveQuery } from './live-query.ts'
 import { createFormat } from './results.ts'
+import { ShownRows } from './shown-rows.ts'
 import { reportIfSlow } from './slow-queries.ts'
 
 class StreamCall extends ReadCall implements WatchCall {
@@ -22,8 +24,8 @@ class StreamCall extends ReadCall implements WatchCall {
   wakeStream = (): void => {}
   readonly wake = (): void => this.wakeStream()
 
-  follow<Value>(select: (state: unknown) => Value): Followed<Value> {
-    return { select }
+  follow<Value>(select: (state: unknown) => Value, show?: Followed['show']): Followed<Value> {
+    return { select, show }
   }
 
   defer(end: () => void): void {
@@ -126,7 +128,20 @@ async function followLog(
   }
   if ('includesEvent' in followed) return new MachineEvents(followed.includesEvent, options)
   const select = guardRead(name, (state) => checkSynchronous(name, followed.select(state as never)))
-  return new LiveQuery(reportIfSlow(node, name, select), options)
+  return new LiveQuery(reportIfSlow(node, name, select), showRows(followed, checked, call), options)
+}
+
+function showRows({ show }: Followed, { name, request }: CheckedCall, call: StreamCall): ShownRows | null {
+  if (show === undefined) return null
+  const run = (given: unknown[]) => checkSynchronous(name, show(...(given as Parameters<typeof show>)))
+  const timed = reportIfSlow(call.node, name, guardRead(name, run))
+  const id = JSON.stringify([
+    request.body,
+    typedJson.encode(call.caller),
+    call.identity.role,
+    call.identity.prefixes,
+  ])
+  return new ShownRows((...given) => timed(given), id)
 }
 
 /** Runs a callback of a service. Neither its error nor its rejected promise may stop the node, or other callbacks. */

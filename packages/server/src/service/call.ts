@@ -3,7 +3,7 @@
 import type { Identity, Page } from '@quorate/client'
 import type { Caller, Commands, Machine, Schema, StateOf } from '@quorate/core'
 import type { Scope } from '../access/prefixes.ts'
-import type { Followed, OutputOf } from './operation.ts'
+import type { Followed, OutputOf, Rows } from './operation.ts'
 import type { PageEntry, PageInput } from './pages.ts'
 import type { ServiceNode } from './service-node.ts'
 
@@ -96,6 +96,16 @@ export interface WatchCall<M extends Machine = Machine, Context = unknown, Scope
    * `select` returns a table or a part of one, the schema `result` describes its rows.
    */
   follow<Value>(select: (state: StateOf<M>) => Value): Followed<Value>
+  /**
+   * Follows rows, and filters or reshapes them as `page` does. The schema `result` describes the items.
+   *
+   * @param show turns a row into an item, or hides it with `undefined`. It may depend on the input and the caller. The
+   *   client gets an item again only if its row changes. So whatever `show` reads of `state` must change together with the row
+   */
+  follow<Row, Item>(
+    select: (state: StateOf<M>) => Rows<Row>,
+    show: (row: Row, key: string, state: StateOf<M>) => Item | undefined,
+  ): Followed<Rows<NoInfer<Item>>>
   /** Tells the node that the feed has new values from another source than the state. */
   readonly wake: () => void
   /** Runs a function when the stream closes, as in `call.defer(() => emitter.off('news', call.wake))`. */

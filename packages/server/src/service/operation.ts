@@ -122,6 +122,7 @@ export interface Since<State = unknown> {
 /** A stream that follows the log, and so resumes at any node: see `WatchCall.follow`. */
 export interface Followed<Value = unknown> {
   readonly select: (state: never) => Value
+  readonly show?: ((row: never, key: string, state: never) => unknown) | undefined
 }
 
 /** Like `Followed`, for the machine's events. */

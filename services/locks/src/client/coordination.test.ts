@@ -1,7 +1,7 @@
 // Elections, fences, and what others see of a lock.
 
 import { createServer } from 'node:http'
-import { json } from 'node:stream/consumers'
+import { setImmediate as turn } from 'node:timers/promises'
 import { Fence, LockClient, ServiceError, type Session, shared } from '@quorate/client'
 import { eventText, listen } from '@quorate/server/internal'
 import { equal, is, ok, throws } from 'uvu/assert'
@@ -75,15 +75,33 @@ test('a list of locks is sorted by name, and each change of a watched lock is se
   is(await ended, 'enough')
 })
 
+test('a watch shows values and releases as `get` does', async (context) => {
+  const { client } = context
+  const [a] = (await openSessions(context, 1)) as [Session]
+  const lock = await a.acquire('shown')
+  const watched = client.watch('shown')
+  await watched.next()
+  for (const change of [
+    () => lock.proclaim('me'),
+    () => lock.setValue('size', '1'),
+    () => lock.setValue('size', null),
+    () => lock.release(),
+  ]) {
+    await change()
+    equal({ ...(await watched.next()).value, tag: '' }, { ...(await client.get('shown')), tag: '' })
+  }
+  await watched.return(undefined)
+})
+
 test('a watch does not fall behind if a lock changes faster than the client can read it', async () => {
-  const unused = { used: 0, sharers: 0, waiting: 0, delayedUntilMs: 0, values: {} }
   const changes = [...Array.from({ length: 500 }, () => 'busy'), 'quiet']
-  await using site = createServer(async (request, response) => {
-    const isWatch = request.url?.startsWith('/watches')
-    const input = (await json(request)) as object
-    response.setHeader('content-type', isWatch ? 'text/event-stream' : 'application/json')
-    if (isWatch) response.write(changes.map((lock) => eventText('item', [lock])).join(''))
-    else response.end(JSON.stringify({ result: { ...unused, ...input } }))
+  const format = (lock: string, index: number): string =>
+    `${eventText('change', { key: lock, after: { lock } })}id: ${index}\n${eventText('position', {})}`
+  const paths: unknown[] = []
+  await using site = createServer((request, response) => {
+    paths.push(request.url)
+    response.setHeader('content-type', 'text/event-stream')
+    response.write(changes.map(format).join(''))
   })
   await using client = new LockClient({
     urls: [`http://127.0.0.1:${await listen(site, 0)}`],
@@ -93,8 +111,10 @@ test('a watch does not fall behind if a lock changes faster than the client can 
   for await (const { lock } of client.watch('')) {
     looks += 1
     if (lock === 'quiet') break
+    await turn()
   }
   ok(looks < 50, `${looks} looks`)
+  equal(paths, ['/watches/locks/locks'])
 })
 
 test.run()

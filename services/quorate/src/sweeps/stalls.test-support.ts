@@ -156,6 +156,7 @@ const ofServices: readonly Case[] = [
     ...manyPolls,
     heapMib: 4_096,
   },
+  { kind: 'POST /watches/locks/locks', input: {}, change: proclaim },
   { kind: 'POST /watches/locks/changes', input: {}, change: proclaim },
   { kind: 'POST /watches/locks/losses', input: losses, change: proclaim },
 

@@ -58,6 +58,23 @@ export const lockQueries = {
 }
 
 export const lockWatches = {
+  locks: define.watch({
+    summary: 'Reports the locks in use as `list` shows them, and then their changes',
+    role: 'reader',
+    names: 'scoped',
+    input: strict({ prefix }).prefault({}),
+    result: lockInfo,
+    open({ prefix }, call) {
+      const scope = call.scope('locks')
+      // A lock's row gets a new revision with each change of its holders, waiters or values.
+      return call.follow(
+        ({ locks }) => locks.prefix(prefix),
+        (_, lock, state) => (scope.has(lock) ? listLock(state, lock) : undefined),
+      )
+    },
+  }),
+
+  // The web page shows one page of the locks, and must not download all of them to learn of a change.
   changes: define.watch({
     summary: 'Reports the names of the locks that have changed. After `null`, any lock may have changed',
     role: 'reader',
