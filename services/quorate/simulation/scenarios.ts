@@ -11,7 +11,7 @@ import {
   type SessionOptions,
   StoreClient,
 } from '@quorate/client'
-import { Nodes } from '@quorate/client/base'
+import { Nodes, policies } from '@quorate/client/base'
 import { loginScenarios } from './login-scenarios.ts'
 import { outageScenarios } from './outage-scenarios.ts'
 import { ownSessionScenarios } from './own-session-scenarios.ts'
@@ -260,7 +260,7 @@ export const scenarios: Readonly<Record<string, () => Promise<void>>> = {
       // As the renewals of a session do.
       setInterval(() => nodes.leave(nodes.current, 'no response'), 1_500)
       const request = { method: 'POST', path: '/queries/admin/time', body: '', call: {} } as const
-      assert.equal((await nodes.ask(request, { movesOn: true })).status, 200)
+      assert.equal((await nodes.ask(request, {}, policies.wait())).status, 200)
     },
   ),
 

@@ -55,16 +55,16 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     scenario: "with the caller's own key",
     changes: [
       {
-        file: `${base}/exactly-once.ts`,
-        text: "responseTimeoutMs, outcome: 'unknown' }",
-        becomes: 'responseTimeoutMs }',
+        file: `${base}/retry/decide.ts`,
+        text: "terms.idempotency === 'key'",
+        becomes: 'false',
       },
     ],
   },
   'renumbers-in-doubt': {
     fault: 'A command that may have been applied is sent again under a new number.',
     scenario: 'a command that may have been applied',
-    changes: [{ file: `${base}/exactly-once.ts`, text: " || rejection.outcome !== 'unapplied'" }],
+    changes: [{ file: `${base}/retry/decide.ts`, text: " || state.outcome === 'unknown')", becomes: ')' }],
   },
   'numbers-each-attempt': {
     fault: 'Each attempt of a command gets a new number.',
@@ -77,7 +77,7 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     fault: 'Behind one address, a client keeps the connection to a node that cannot serve it.',
     scenario: 'behind one address, calls, a watch and a lock',
     changes: [
-      { file: `${base}/nodes.ts`, text: 'attempt.flight?.channel.retire()', becomes: 'void attempt' },
+      { file: `${base}/retry/loop.ts`, text: 'attempt.flight?.channel.retire()', becomes: 'void attempt' },
       { file: `${base}/event-stream.ts`, text: 'channel?.retire()\n    //', becomes: '//' },
     ],
   },
@@ -135,7 +135,7 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
   'lost-streams-end-watches': {
     fault: 'A watch fails while its node still counts the streams of a lost connection.',
     scenario: 'watches wait until',
-    changes: [{ file: `${base}/event-stream.ts`, text: 'hasStarted = true', becomes: 'hasStarted = false' }],
+    changes: [{ file: `${base}/event-stream.ts`, text: "stage = 'resumed'", becomes: "stage = 'new'" }],
   },
   'overlooks-sleep': {
     fault: 'After a sleep of its host, a client sends a command that has already expired.',
@@ -163,19 +163,19 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
   'renews-without-haste': {
     fault: 'The attempts of a renewal get no shorter while the end of its lease nears.',
     scenario: 'behind a balancer that does not notice',
-    changes: [{ file: 'packages/client/src/locks/keep-alive.ts', text: ', dueMs: sentAtMs + safeMs' }],
+    changes: [
+      { file: 'packages/client/src/locks/keep-alive.ts', text: 'sentAtMs + safeMs', becomes: 'Infinity' },
+    ],
   },
   'takes-proxy-for-node': {
     fault: "A proxy's own error counts as a node's rejection.",
     scenario: "a proxy's own errors",
-    changes: [
-      { file: `${base}/nodes.ts`, text: ' || !isFromNode(result)) return null', becomes: ') return null' },
-    ],
+    changes: [{ file: `${base}/retry/decide.ts`, text: ' || !isFromNode(reply)' }],
   },
   'waits-at-mistyped-url': {
     fault: 'A worker waits for ever at a URL that is not that of a node.',
     scenario: 'a URL that has never responded',
-    changes: [{ file: `${base}/nodes.ts`, text: '!this.#hasMetNode && foreign.size > 0', becomes: 'false' }],
+    changes: [{ file: `${base}/retry/decide.ts`, text: '!hasMetNode && foreign.size > 0', becomes: 'false' }],
   },
   'expires-during-stall': {
     fault: 'A command expires while its client still waits for a stall to end.',
@@ -185,7 +185,9 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
   'forgets-the-stall': {
     fault: 'An attempt that the client itself has abandoned counts as the end of a stall.',
     scenario: 'a call waits out a stall',
-    changes: [{ file: `${base}/nodes.ts`, text: 'policy.movesOn === true', becomes: 'false' }],
+    changes: [
+      { file: `${base}/retry/decide.ts`, text: "state.terms.policy.kind === 'wait'", becomes: 'false' },
+    ],
   },
   'short-handler-lease': {
     fault: 'The lease of a handler is 5 s, whatever the TTL is.',
@@ -255,12 +257,12 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
   'takes-late-response-of-another-request': {
     fault: 'A session counts its lease from a later request than the one that has opened it.',
     scenario: 'the late response to an earlier id',
-    changes: [{ file: `${base}/retries.ts`, text: 'this.late = this.#expectLate()' }],
+    changes: [{ file: `${base}/retry/loop.ts`, text: 'this.#late = null' }],
   },
   'borrows-outcome-of-signal': {
     fault: "An aborted command gets the outcome of the signal's reason, which is that of another command.",
     scenario: 'a command is in doubt if the rejection of another',
-    changes: [{ file: `${base}/nodes.ts`, text: 'inDoubt(signal.reason)', becomes: 'signal.reason' }],
+    changes: [{ file: `${base}/retry/loop.ts`, text: 'inDoubt(signal.reason)', becomes: 'signal.reason' }],
   },
   'keeps-its-generation': {
     fault: 'A session keeps its generation after a missing response.',
@@ -376,8 +378,7 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     changes: [
       {
         file: `${base}/event-stream.ts`,
-        text: 'if (isInterrupted) {',
-        becomes: 'if (isInterrupted && !hasMajority) {',
+        text: "if (reason === 'reauthenticate') continue",
       },
     ],
   },

@@ -1,5 +1,5 @@
 // One attempt to get a response from a node. A call may be slow, but its node must not be silent: while the response takes
-// long, the attempt checks that the node still responds to probes.
+// long, the attempt checks that the node still responds to probes (C2.1 of docs/calls.md).
 
 import { allowManyListeners, type TransientMap } from '@quorate/lease/internal'
 import type { CurrentCredentials } from './credentials.ts'
@@ -27,18 +27,25 @@ export interface Flight {
   abort(reason: string): void
 }
 
+/** Says when an attempt gives its node up (section 2 of docs/calls.md). */
+export type AttemptKind =
+  /** It stays while the node responds to probes. */
+  | 'call'
+  /** It also ends when the client switches to another URL, because its news would arrive there. */
+  | 'wait'
+  /** Only its own response counts as a sign of life. */
+  | 'renewal'
+
 /** All durations are in milliseconds. */
 export interface Timeouts {
+  /** Default: `call`. */
+  readonly kind?: AttemptKind
   /** How long the node may be silent. */
   readonly responseTimeoutMs: number
   /** How long the response of a living node may take, and then each further part. The request's `holdMs` is added. */
   readonly limitMs: number
   /** How long a stream may be silent. */
   readonly silenceMs: number
-  /** True if only the response counts as a sign of life. */
-  readonly isUrgent?: boolean | undefined
-  /** True if the attempt ends when the client switches to another node, because it would wait for news there. */
-  readonly movesOn?: boolean | undefined
 }
 
 /** The outcome of an attempt whose node has fallen silent. The attempt continues until it is aborted. */
@@ -137,7 +144,7 @@ export class Attempt {
   }
 
   #probe(): void {
-    const { responseTimeoutMs, isUrgent } = this.timeouts
+    const { responseTimeoutMs, kind } = this.timeouts
     const probedAtMs = performance.now()
     const channel = this.flight?.channel
     channel?.probe()
@@ -146,8 +153,10 @@ export class Attempt {
       if (flight === null || flight.channel !== channel) return this.#watch()
       const dueMs = this.#progressAtMs + (this.request.call?.holdMs ?? 0) + responseTimeoutMs / 2
       const isAlive = channel.heardAtMs >= probedAtMs
-      if (isUrgent || channel.isBalanced ? dueMs > probedAtMs + 1 : isAlive) return this.#watch()
-      if (!isAlive || isUrgent) channel.retire()
+      const trustsProbes = kind !== 'renewal' && !channel.isBalanced
+      const mayWait = trustsProbes ? isAlive : dueMs > probedAtMs + 1
+      if (mayWait) return this.#watch()
+      if (!isAlive || kind === 'renewal') channel.retire()
       const message = `no response in ${Math.round(responseTimeoutMs)} ms`
       if (!flight.isSent) return this.abort(message)
       this.#resolve(new Silence(message, true))

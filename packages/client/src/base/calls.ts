@@ -8,8 +8,10 @@ import { ExactlyOnce, type OnceOptions } from './exactly-once.ts'
 import { type Live, LiveValues } from './live.ts'
 import { type CallOptions, holdMsMax } from './messages.ts'
 import type { Node } from './node.ts'
-import type { Nodes, RetryOptions } from './nodes.ts'
+import type { Nodes } from './nodes.ts'
 import type { NodeResponse, Outcome, Request } from './request.ts'
+import type { RetryOptions } from './retry/loop.ts'
+import { policies } from './retry/policies.ts'
 import { type Codec, typedJson } from './values.ts'
 import { events, type Source, type Stream, type StreamOptions, type WatchOptions, watch } from './watches.ts'
 
@@ -130,7 +132,7 @@ export class ServiceCalls<Types extends Operations = Record<Kind, AnyCalls>> {
     checkSignalOption(options)
     const { holdMs, stale } = options
     const request = this.request('queries', name, input, { holdMs, stale })
-    return this.read(await this.nodes.ask(request, holdMs ? { ...options, movesOn: true } : options))
+    return this.read(await this.nodes.ask(request, options, holdMs ? policies.wait() : policies.plain))
   }
 
   /** Yields all pages of a query that returns a `Page`. */
@@ -174,7 +176,7 @@ export class ServiceCalls<Types extends Operations = Record<Kind, AnyCalls>> {
   ): AsyncGenerator<{ readonly value: ResultOf<Types['watches'][Name]> | null; readonly node: Node }, void> {
     checkSignalOption(options)
     const request = (): Request => this.request('watches', name, input())
-    for await (const { event, data, node } of follow(this.nodes, request, { movesOn: true, ...options }))
+    for await (const { event, data, node } of follow(this.nodes, request, { kind: 'wait', ...options }))
       if (event !== 'open')
         yield { value: event === 'item' ? (this.#codec.decode(data) as never) : null, node }
   }

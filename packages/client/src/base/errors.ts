@@ -61,7 +61,7 @@ export const isFromNode = (response: NodeResponse): boolean =>
 export const isUnavailable = (status: number): boolean => status >= 502 && status <= 504
 
 /**
- * Decides what became of a command that has failed. No other code of the client does.
+ * Decides what became of a command that has failed (C4.2 and C4.3 of docs/calls.md). No other code of the client does.
  *
  * @param earlier the outcome of all attempts before this response
  * @param hasKey whether the group knows all copies of the command by one key or number

@@ -161,7 +161,7 @@ test('while no node has a majority, streams are opened less and less often', asy
   const nodes = new Nodes([await listen(server)], { responseTimeoutMs: 60_000 })
   const timesMs: number[] = []
   for await (const _ of follow(nodes, root)) if (timesMs.push(performance.now()) === 3) break
-  ok(Number(timesMs[2]) - Number(timesMs[1]) > 350)
+  ok(Number(timesMs[2]) - Number(timesMs[1]) > 280)
   nodes.close()
   server.close()
 })

@@ -9,8 +9,11 @@ import { createParser, type EventSourceMessage } from 'eventsource-parser'
 import { throwIfAborted } from './abort.ts'
 import { errorOf, failureOf, ServiceError } from './errors.ts'
 import type { Node } from './node.ts'
-import type { FinalResponse, Nodes, Policy } from './nodes.ts'
+import type { Nodes } from './nodes.ts'
 import type { Request } from './request.ts'
+import { type Backoff, backoffMs, withJitter } from './retry/backoff.ts'
+import type { NextRequest, RetryOptions } from './retry/loop.ts'
+import { policies } from './retry/policies.ts'
 
 export interface ServiceEvent {
   readonly event: string
@@ -22,19 +25,17 @@ export interface ServiceEvent {
 }
 
 /** `untilMs` applies to the start. Once there was a stream, a caller must not fail because a node restarts or dies. */
-export interface FollowOptions extends Pick<Policy, 'signal' | 'untilMs' | 'movesOn' | 'onFailure'> {
+export interface FollowOptions extends Pick<RetryOptions, 'signal' | 'untilMs'> {
+  /** With `wait`, the stream moves whenever the client switches to another URL. Default: `call`. */
+  readonly kind?: 'call' | 'wait'
+  /** Called whenever a node has failed to serve the stream. The refresh of a token is no failure. */
+  readonly onFailure?: () => void
   /** True if this stream continues an earlier one. It then waits for room from its first attempt on. */
   readonly hasStarted?: boolean
 }
 
-/** Another node may have room for the stream, or the entries after its position. */
-const localRejections = ['too-many-streams', 'too-old']
-
-/** After this many such rejections, the caller gets the last. Behind a balancer, the same node may send several. */
-const rejectionsMax = 6
-
-/** Pause between two streams. It doubles, up to `most`, while the nodes report that they have no majority. */
-const retryMs = { first: 200, most: 1_000 }
+/** Pause between two streams. It doubles while the nodes report that they have no majority. */
+const backoff: Backoff = { firstMs: 200, msMax: 1_000 }
 
 /**
  * A node counts the streams of a lost connection until it notices the loss. So a stream that has started waits for room,
@@ -49,7 +50,7 @@ const roomRetryMs = 2_000
 const roomMoveMs = 30_000
 
 /**
- * Yields events until the signal fires. Each stream starts with the event `open`.
+ * Yields events until the signal fires. Each stream starts with the event `open`. Section 5 of docs/calls.md has the rules.
  *
  * @param next creates the request for each attempt to open a stream
  * @throws {ServiceError} the service rejects the stream, no node responds at the start, or the client was closed
@@ -60,67 +61,71 @@ export async function* follow(
   next: () => Request,
   options: FollowOptions = {},
 ): AsyncGenerator<ServiceEvent> {
-  const { signal } = options
-  let policy: Policy = options
-  let { hasStarted = false } = options
+  const { signal, kind = 'call', onFailure } = options
+  let { untilMs } = options
+  let stage: 'new' | 'resumed' = options.hasStarted ? 'resumed' : 'new'
+  let avoided: Node | undefined
+  let failures = 0
   let movedAtMs = Number.NEGATIVE_INFINITY
-  const waitsForRoom = (rejection: FinalResponse): boolean =>
-    hasStarted && failureOf(rejection)?.code === 'too-many-streams'
-  for (let pauseMs = retryMs.first; ; ) {
-    let rejections = 0
-    const judge = (rejection: FinalResponse): 'elsewhere' | 'done' =>
-      !waitsForRoom(rejection) &&
-      localRejections.includes(`${failureOf(rejection)?.code}`) &&
-      ++rejections < Math.max(rejectionsMax, nodes.all.length)
-        ? 'elsewhere'
-        : 'done'
-    const response = await nodes.ask(next, { ...policy, judge })
+  const nextRequest: NextRequest = (previous) => {
+    if (previous?.hasMovedOn) onFailure?.()
+    return next()
+  }
+  for (;;) {
+    const response = await nodes.ask(nextRequest, { signal, untilMs }, policies.stream(kind, stage, avoided))
     const { node, channel, stream } = response
-    if (waitsForRoom(response)) {
-      options.onFailure?.()
-      yield { event: 'missed', data: {}, id: undefined, node }
+    const missed: ServiceEvent = { event: 'missed', data: {}, id: undefined, node }
+    // C5.5
+    if (stage === 'resumed' && failureOf(response)?.code === 'too-many-streams') {
+      onFailure?.()
+      yield missed
       await pause(roomRetryMs - (performance.now() % roomRetryMs), { signal })
       if (performance.now() - movedAtMs >= roomMoveMs) {
         movedAtMs = performance.now()
         channel?.retire()
       }
-      policy = { ...policy, after: node }
+      avoided = node
       continue
     }
     if (stream === undefined) throw errorOf(response)
-    hasStarted = true
-    let [isFirst, hasMajority] = [true, true]
-    let isInterrupted = false
-    for await (const { event = 'message', data, id } of parseEvents(stream)) {
-      // This node has lost its majority. Another node may have one.
-      hasMajority = event !== 'no-quorum'
-      isInterrupted = event === 'reauthenticate'
-      if (!hasMajority || isInterrupted) break
-      if (event === 'failed') throw failedStream(JSON.parse(data))
-      yield { event, data: JSON.parse(data), id, node }
-      isFirst = event === 'open'
-    }
+    stage = 'resumed'
+    untilMs = Number.POSITIVE_INFINITY
+    const { reason, wasEmpty } = yield* readStream(stream, node)
     throwIfAborted(signal)
     throwIfAborted(nodes.closed)
-    if (isInterrupted) {
-      // The node and the connection are healthy. The next request refreshes the token if the node rejects it.
-      policy = { ...policy, untilMs: Number.POSITIVE_INFINITY }
-      continue
-    }
-    options.onFailure?.()
+    // The node and the connection are healthy. The next request refreshes the token if the node rejects it (C5.6).
+    if (reason === 'reauthenticate') continue
+
+    onFailure?.()
     channel?.retire()
     // If the current node has rejected this stream, it would send the next one to the same node again.
-    policy = {
-      ...options,
-      untilMs: Number.POSITIVE_INFINITY,
-      after: node === nodes.current ? undefined : node,
-    }
+    avoided = node === nodes.current ? undefined : node
     nodes.leave(node, 'its event stream has closed')
-    if (isFirst && hasMajority) yield { event: 'missed', data: {}, id: undefined, node }
-    if (hasMajority || !isFirst) pauseMs = retryMs.first
-    await pause(pauseMs, { signal })
-    pauseMs = Math.min(2 * pauseMs, retryMs.most)
+    if (wasEmpty && reason === 'closed') yield missed
+    failures = wasEmpty && reason === 'no-quorum' ? failures + 1 : 1
+    await pause(withJitter(backoffMs(backoff, failures)), { signal })
   }
+}
+
+interface StreamEnd {
+  /** `closed` if the node has given no reason. */
+  readonly reason: 'closed' | 'no-quorum' | 'reauthenticate'
+  /** True if the stream had no event for its caller. */
+  readonly wasEmpty: boolean
+}
+
+async function* readStream(
+  stream: AsyncIterable<Uint8Array | string>,
+  node: Node,
+): AsyncGenerator<ServiceEvent, StreamEnd> {
+  let wasEmpty = true
+  for await (const { event = 'message', data, id } of parseEvents(stream)) {
+    if (event === 'no-quorum' || event === 'reauthenticate') return { reason: event, wasEmpty }
+    if (event === 'failed') throw failedStream(JSON.parse(data))
+    yield { event, data: JSON.parse(data), id, node }
+    wasEmpty = event === 'open'
+  }
+  return { reason: 'closed', wasEmpty }
 }
 
 function failedStream(data: unknown): ServiceError {

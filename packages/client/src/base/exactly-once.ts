@@ -2,10 +2,12 @@
 // command gets a client id with its next sequence number, and a deadline in cluster time (R10.12 of docs/protocol.md).
 
 import { rejectField } from './encode.ts'
-import { failureOf, resultOf, ServiceError } from './errors.ts'
-import type { FinalResponse, Nodes, Policy } from './nodes.ts'
+import { resultOf, ServiceError } from './errors.ts'
+import type { Nodes } from './nodes.ts'
 import { randomId } from './random-id.ts'
 import type { Request } from './request.ts'
+import type { FinalResponse, NextRequest, RetryOptions } from './retry/loop.ts'
+import { policies } from './retry/policies.ts'
 
 export interface OnceOptions {
   /** Aborts the attempts. The call then throws the signal's reason, and the command may still be applied. */
@@ -62,14 +64,13 @@ export class ExactlyOnce {
   /** Sends a command until a response says what became of it. @throws {ServiceError} as `Nodes.ask` */
   async submit(
     request: Request,
-    options: OnceOptions & Pick<Policy, 'responseTimeoutMs'>,
+    options: OnceOptions & Pick<RetryOptions, 'responseTimeoutMs'>,
   ): Promise<FinalResponse> {
     const { signal, responseTimeoutMs, idempotencyKey } = options
     const untilMs = performance.now() + (request.call?.holdMs ?? 0) + this.#nodes.deadlineMs
     if (idempotencyKey !== undefined) {
       const keyed = { ...request, call: { ...request.call, key: checkKey(idempotencyKey) } }
-      // An earlier call may have sent this key. So only the group can tell that the command was not applied.
-      return this.#nodes.ask(keyed, { signal, responseTimeoutMs, outcome: 'unknown' })
+      return this.#nodes.ask(keyed, { signal, responseTimeoutMs })
     }
     const slot = this.#freeSlots.pop() ?? { id: randomId(), sequence: 0 }
     const number = async (): Promise<Request> => {
@@ -77,22 +78,16 @@ export class ExactlyOnce {
       return this.#number(request, slot, untilMs)
     }
     let numbered: Promise<Request> | undefined
-    let isFirst = true
-    const judge = (rejection: FinalResponse): 'again' | 'done' => {
-      if (!isFirst || failureOf(rejection)?.code !== 'command-expired' || rejection.outcome !== 'unapplied')
-        return 'done'
-      // Cluster time has moved otherwise than both clocks of this host, for example while a virtual machine was paused.
-      this.#readAtMs = Number.NEGATIVE_INFINITY
-      numbered = undefined
-      isFirst = false
-      return 'again'
+    const next: NextRequest = (previous) => {
+      if (previous?.correction) {
+        // Cluster time has moved otherwise than both clocks of this host, as when a virtual machine is paused (C4.5).
+        this.#readAtMs = Number.NEGATIVE_INFINITY
+        numbered = undefined
+      }
+      numbered ??= number()
+      return numbered
     }
-    const response = await this.#nodes.ask(() => (numbered ??= number()), {
-      signal,
-      responseTimeoutMs,
-      untilMs,
-      judge,
-    })
+    const response = await this.#nodes.ask(next, { signal, responseTimeoutMs, untilMs }, policies.numbered)
     // The slot of an abandoned call is never used again: its command could still run after a later one (R10.12).
     this.#freeSlots.push(slot)
     return response
@@ -121,11 +116,11 @@ export class ExactlyOnce {
     return { ...request, call: { client: slot.id, sequence: ++slot.sequence, deadline, ...request.call } }
   }
 
-  async #readTime(policy: Policy): Promise<void> {
+  async #readTime(options: RetryOptions): Promise<void> {
     const sleepMs = readSleepMs()
     try {
       const { nowMs } = resultOf<{ result: { nowMs: number } }>(
-        await this.#nodes.ask(timeRequest, policy),
+        await this.#nodes.ask(timeRequest, options),
       ).result
       this.#readAtMs = performance.now()
       this.#sleepMs = sleepMs

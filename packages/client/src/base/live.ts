@@ -5,6 +5,7 @@ import { checkSignalOption, type SignalOptions, throwIfAborted } from './abort.t
 import { inDoubt, ServiceError } from './errors.ts'
 import type { Nodes } from './nodes.ts'
 import type { Request } from './request.ts'
+import { type Backoff, backoffMs, withJitter } from './retry/backoff.ts'
 import { SortedRows } from './sorted-rows.ts'
 import type { Codec } from './values.ts'
 import { type Batch, type Change, hasRows, readBatches } from './watches.ts'
@@ -47,8 +48,8 @@ export type LiveResult<Yielded> = [Yielded] extends [readonly Change<infer Row>[
 
 const empty: LiveSnapshot<never> = { value: undefined, isLive: false, error: undefined, url: undefined }
 
-/** Pause after an error. It doubles with each further one, up to `most`. */
-const retryMs = { first: 1_000, most: 30_000 }
+/** Pause after an error. */
+const backoff: Backoff = { firstMs: 1_000, msMax: 30_000 }
 
 const instances = new WeakMap<Nodes, LiveValues>()
 
@@ -141,7 +142,8 @@ class LiveValue implements Live<unknown> {
   #snapshot: LiveSnapshot<unknown> = empty
   #position: string | undefined
   #stream = new AbortController()
-  #retryMs = retryMs.first
+  /** Number of errors since the last result. */
+  #errors = 0
   /** The calls of `sync` that the current request serves; `null` once that request has its first result. */
   #served: (() => void)[] | null = null
   /** The calls of `sync` that need a later request. */
@@ -195,7 +197,7 @@ class LiveValue implements Live<unknown> {
     this.#stream.abort()
     this.#snapshot = empty
     this.#position = undefined
-    this.#retryMs = retryMs.first
+    this.#errors = 0
     for (const resolve of [...(this.#served?.splice(0) ?? []), ...this.#waiting.splice(0)]) resolve()
   }
 
@@ -217,7 +219,7 @@ class LiveValue implements Live<unknown> {
       position: this.#position,
       hasStarted: this.#position !== undefined,
       untilMs: Number.POSITIVE_INFINITY,
-      movesOn: true,
+      kind: 'wait' as const,
       onFailure: markLost,
     }
     try {
@@ -227,7 +229,7 @@ class LiveValue implements Live<unknown> {
         clearTimeout(timer)
         timer = undefined
         const value = applyBatch(this.#snapshot.value, batch, codec)
-        this.#retryMs = retryMs.first
+        this.#errors = 0
         this.#accept({ value, isLive: true, error: undefined, url: batch.url }, batch.position)
       }
     } catch (cause) {
@@ -237,9 +239,9 @@ class LiveValue implements Live<unknown> {
         cause instanceof ServiceError ? cause : new ServiceError('unexpected-response', `${cause}`, { cause })
       this.#accept({ ...empty, error }, undefined)
       if (nodes.closed.aborted) return
-      await pause(this.#retryMs, { signal })
+      this.#errors += 1
+      await pause(withJitter(backoffMs(backoff, this.#errors)), { signal })
       if (signal.aborted) return
-      this.#retryMs = Math.min(2 * this.#retryMs, retryMs.most)
       this.open()
     }
   }

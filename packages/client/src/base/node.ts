@@ -103,7 +103,7 @@ export class Node {
   /** Aborts the attempts that would wait for news at this node. */
   abandon(): void {
     for (const attempt of this.#attempts.keys())
-      if (attempt.timeouts.movesOn) attempt.abort('another request to this node has failed')
+      if (attempt.timeouts.kind === 'wait') attempt.abort('another request to this node has failed')
   }
 
   close(): void {

@@ -8,9 +8,8 @@ import { Lease, RenewableLease } from '@quorate/lease'
 import { pause, reasonOf, stackOf } from '@quorate/lease/internal'
 import type { ServiceCalls } from '../base/calls.ts'
 import { rejectField } from '../base/encode.ts'
-import { failureOf } from '../base/errors.ts'
 import type { Node } from '../base/node.ts'
-import type { FinalResponse } from '../base/nodes.ts'
+import { policies } from '../base/retry/policies.ts'
 import type { HandlerRun, JobsOperations, RunLease } from '../types.ts'
 import { Output } from './output.ts'
 
@@ -43,10 +42,6 @@ const firstLeaseMs = 10_000
 
 /** Maximum number of characters of output in one request. */
 const outputMax = 10_000
-
-/** Only the node that has assigned an attempt knows it. Behind a balancer, another connection may reach that node. */
-const judge = (rejection: FinalResponse) =>
-  failureOf(rejection)?.code === 'run-ended' ? 'done' : 'elsewhere'
 
 /** @throws {ServiceError} `bad-request` */
 export function checkHandlers(handlers: Readonly<Record<string, Handler>>): void {
@@ -185,9 +180,15 @@ class RunWorker {
     const limit =
       this.#lease === null
         ? { untilMs: performance.now() + firstLeaseMs }
-        : { signal: this.#lease.signal, untilMs: Number.POSITIVE_INFINITY, dueMs: this.#lease.expiresAtMs }
+        : { signal: this.#lease.signal, untilMs: Number.POSITIVE_INFINITY }
+    // Only the node that has assigned an attempt knows it. Behind a balancer, another connection may reach that node.
+    const policy = policies.renewal(
+      'run-ended',
+      this.#lease?.expiresAtMs ?? Number.POSITIVE_INFINITY,
+      this.#node,
+    )
     try {
-      const response = await calls.nodes.ask(request, { ...limit, node: this.#node, isUrgent: true, judge })
+      const response = await calls.nodes.ask(request, limit, policy)
       const granted = calls.read<RunLease | undefined>(response)
       if (outcome === undefined) this.#extend(granted as RunLease, response.sentAtMs)
     } catch (error) {

@@ -12,9 +12,9 @@ import {
   type ServiceCalls,
   ServiceRejection,
 } from '../base/calls.ts'
-import { failureOf, ServiceError } from '../base/errors.ts'
-import type { FinalResponse, RetryOptions } from '../base/nodes.ts'
-import type { Request } from '../base/request.ts'
+import { ServiceError } from '../base/errors.ts'
+import type { NextRequest, RetryOptions } from '../base/retry/loop.ts'
+import { policies } from '../base/retry/policies.ts'
 import type { LocksOperations, RequestStatus } from '../types.ts'
 
 export type LockCalls = ServiceCalls<LocksOperations>
@@ -58,21 +58,22 @@ export class Commands {
     const supersede = (): void => {
       this.#generation = Math.max(this.#generation, generation + 1)
     }
-    const next = (isAfterDoubt: boolean): Request => {
-      if (isAfterDoubt) supersede()
+    const next: NextRequest = (previous) => {
+      const current = previous?.correction?.['data'] as { readonly generation: number } | undefined
+      this.#generation = Math.max(this.#generation, current?.generation ?? 0)
+      if (previous?.outcome === 'unknown') supersede()
       generation = this.#generation
       return calls.request('commands', name, { session, generation, ...fields() } as InputOf<All[Name]>, {
         holdMs,
       })
     }
-    const judge = (rejection: FinalResponse): 'again' | 'elsewhere' | 'done' => {
-      const { code, data } = failureOf(rejection) ?? { code: '', data: null }
-      if (code !== 'superseded') return insists && code !== 'session-ended' ? 'elsewhere' : 'done'
-      this.#generation = Math.max(this.#generation, (data as { readonly generation: number }).generation)
-      return 'again'
-    }
+    const policy = policies.wait({
+      superseded: 'repeat',
+      'session-ended': 'return',
+      otherwise: insists ? 'insist' : 'return',
+    })
     try {
-      return calls.read(await calls.nodes.ask(next, { ...retry, judge, movesOn: true }))
+      return calls.read(await calls.nodes.ask(next, retry, policy))
     } catch (error) {
       if (!isUnapplied(error)) supersede()
       throw this.#noteEnd(error)

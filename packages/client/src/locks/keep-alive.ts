@@ -1,8 +1,7 @@
 // Keeps a session alive. Each confirmed renewal extends the client's lease, and names the TTL by which it does.
 
 import { pause } from '@quorate/lease/internal'
-import { failureOf } from '../base/errors.ts'
-import type { FinalResponse } from '../base/nodes.ts'
+import { policies } from '../base/retry/policies.ts'
 import type { Commands } from './commands.ts'
 import { renewalDelayMs } from './session-ttl.ts'
 
@@ -13,10 +12,6 @@ export interface Opening {
   readonly ttlMs: number
   readonly graceMs: number
 }
-
-/** Another node may accept a token that this node rejects, for example because its clock is wrong. */
-const judge = (rejection: FinalResponse) =>
-  failureOf(rejection)?.code === 'session-ended' ? 'done' : 'elsewhere'
 
 /**
  * Renews a session until it ends. If a node does not respond soon, the client continues with the next one. A late
@@ -36,8 +31,8 @@ export async function keepAlive(
       const safeMs = Math.max(1, ttlMs - opening.graceMs)
       await pause(renewalDelayMs(sentAtMs, safeMs, true), { signal })
       // An ended lease is not renewed. Its locks would stay blocked for longer, although nobody uses them.
-      const policy = { signal, untilMs: Number.POSITIVE_INFINITY, isUrgent: true, judge }
-      const response = await calls.nodes.ask(request, { ...policy, dueMs: sentAtMs + safeMs })
+      const policy = policies.renewal('session-ended', sentAtMs + safeMs)
+      const response = await calls.nodes.ask(request, { signal, untilMs: Number.POSITIVE_INFINITY }, policy)
       ttlMs = calls.read<{ readonly ttlMs: number }>(response).ttlMs
       sentAtMs = response.sentAtMs
       lease.extend(sentAtMs + ttlMs)
