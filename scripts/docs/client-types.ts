@@ -72,7 +72,7 @@ export async function generateClientTypes(url: string): Promise<string> {
   const header = "// Generated from the services' schemas. To update it, run: npm run docs -- --reference"
   const text = [
     header,
-    "import type { Page } from './base/calls.ts'\nimport type { Change } from './base/watches.ts'",
+    "import type { Page } from './base/calls.ts'\nimport type { Change } from './base/streams/watches.ts'",
     ...[...services].map(formatService),
     ...types.declare(),
   ].join('\n\n')

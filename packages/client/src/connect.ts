@@ -10,10 +10,10 @@ import {
   ServiceRejection,
   type ServiceTypes,
 } from './base/calls.ts'
-import { type Live, type LiveResult, LiveValues } from './base/live.ts'
 import { Login, type TokenSource } from './base/login.ts'
 import { Nodes, type NodesOptions } from './base/nodes.ts'
-import type { Stream, StreamOptions, WatchOptions } from './base/watches.ts'
+import { type Live, type LiveResult, LiveValues } from './base/streams/live.ts'
+import type { Stream, StreamOptions, WatchOptions } from './base/streams/watches.ts'
 import type { AdminOperations } from './types.ts'
 
 /** A result of `defineService`. Only the compiler has its property `types`. */

@@ -12,14 +12,14 @@ export {
   ServiceRejection,
   type ServiceTypes,
 } from './base/calls.ts'
+export type { TlsOptions } from './base/channels/transport.ts'
 export type { ChangeOptions } from './base/conditions.ts'
 export { ServiceError } from './base/errors.ts'
-export type { OnceOptions } from './base/exactly-once.ts'
-export type { Live, LiveResult, LiveSnapshot } from './base/live.ts'
 export type { TokenSource } from './base/login.ts'
 export type { ClientOptions, NodesOptions } from './base/nodes.ts'
-export type { TlsOptions } from './base/transport.ts'
-export type { Change, Stream, StreamOptions, WatchOptions } from './base/watches.ts'
+export type { OnceOptions } from './base/retry/exactly-once.ts'
+export type { Live, LiveResult, LiveSnapshot } from './base/streams/live.ts'
+export type { Change, Stream, StreamOptions, WatchOptions } from './base/streams/watches.ts'
 export {
   type AdminClient,
   type Connection,

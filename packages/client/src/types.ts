@@ -1,7 +1,7 @@
 // Generated from the services' schemas. To update it, run: npm run docs -- --reference
 
 import type { Page } from './base/calls.ts'
-import type { Change } from './base/watches.ts'
+import type { Change } from './base/streams/watches.ts'
 
 /** The operations of the service with the namespace `admin`. */
 export interface AdminOperations {

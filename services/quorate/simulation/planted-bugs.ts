@@ -44,7 +44,7 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
     fault: 'A watch that starts over does not report the rows that are gone.',
     changes: [
       {
-        file: `${client}/base/watches.ts`,
+        file: `${client}/base/streams/watches.ts`,
         text: '...Array.from(keys, (key) => ({ key, after: undefined })), ',
       },
     ],
@@ -69,7 +69,7 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
   'live-value-survives-logout': {
     fault: "A live value keeps the previous user's rows until those of the next arrive.",
     report: /sees the letter/,
-    changes: [{ file: `${client}/base/live.ts`, text: 'for (const value of values) value.clear()' }],
+    changes: [{ file: `${client}/base/streams/live.ts`, text: 'for (const value of values) value.clear()' }],
   },
   'command-changes-its-user': {
     fault: "An open command continues with the next user's token.",

@@ -70,7 +70,11 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     fault: 'Each attempt of a command gets a new number.',
     scenario: 'a command whose response is lost',
     changes: [
-      { file: `${base}/exactly-once.ts`, text: 'numbered ??= number()', becomes: 'numbered = number()' },
+      {
+        file: `${base}/retry/exactly-once.ts`,
+        text: 'numbered ??= number()',
+        becomes: 'numbered = number()',
+      },
     ],
   },
   'stays-on-its-connection': {
@@ -78,7 +82,7 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     scenario: 'behind one address, calls, a watch and a lock',
     changes: [
       { file: `${base}/retry/loop.ts`, text: 'attempt.flight?.channel.retire()', becomes: 'void attempt' },
-      { file: `${base}/event-stream.ts`, text: 'channel?.retire()\n    //', becomes: '//' },
+      { file: `${base}/streams/event-stream.ts`, text: 'channel?.retire()\n    //', becomes: '//' },
     ],
   },
   'trusts-a-hung-daemon': {
@@ -126,7 +130,7 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     scenario: 'streams that time out',
     changes: [
       {
-        file: `${base}/event-stream.ts`,
+        file: `${base}/streams/event-stream.ts`,
         text: 'channel?.retire()\n    //',
         becomes: 'node.reconnect()\n    //',
       },
@@ -135,19 +139,21 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
   'lost-streams-end-watches': {
     fault: 'A watch fails while its node still counts the streams of a lost connection.',
     scenario: 'watches wait until',
-    changes: [{ file: `${base}/event-stream.ts`, text: "stage = 'resumed'", becomes: "stage = 'new'" }],
+    changes: [
+      { file: `${base}/streams/event-stream.ts`, text: "stage = 'resumed'", becomes: "stage = 'new'" },
+    ],
   },
   'overlooks-sleep': {
     fault: 'After a sleep of its host, a client sends a command that has already expired.',
     scenario: 'the first command after a sleep',
-    changes: [{ file: `${base}/exactly-once.ts`, text: 'return hasSlept ||', becomes: 'return' }],
+    changes: [{ file: `${base}/retry/exactly-once.ts`, text: 'return hasSlept ||', becomes: 'return' }],
   },
   'trusts-a-gateway': {
     fault: "A gateway's error counts as the response of a node if it is JSON.",
     scenario: 'no body makes',
     changes: [
       {
-        file: `${base}/http-channel.ts`,
+        file: `${base}/channels/http-channel.ts`,
         text: 'isOwn: nodeid !== undefined',
         becomes: "isOwn: nodeid !== undefined || type.includes('json')",
       },
@@ -180,7 +186,7 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
   'expires-during-stall': {
     fault: 'A command expires while its client still waits for a stall to end.',
     scenario: 'a put waits out',
-    changes: [{ file: `${base}/exactly-once.ts`, text: ' + this.#nodes.extensionMs' }],
+    changes: [{ file: `${base}/retry/exactly-once.ts`, text: ' + this.#nodes.extensionMs' }],
   },
   'forgets-the-stall': {
     fault: 'An attempt that the client itself has abandoned counts as the end of a stall.',
@@ -340,7 +346,7 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     scenario: 'a reader that stalls',
     changes: [
       {
-        file: `${base}/watches.ts`,
+        file: `${base}/streams/watches.ts`,
         text: 'items.length = 0',
         becomes: "if (event === 'open') items.length = 0",
       },
@@ -349,14 +355,14 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
   'keeps-rows-after-start-over': {
     fault: 'A live value keeps its old rows when its watch starts over.',
     scenario: 'a watch follows a refreshed',
-    changes: [{ file: `${base}/live.ts`, text: 'if (batch.isWhole) for', becomes: 'if (false) for' }],
+    changes: [{ file: `${base}/streams/live.ts`, text: 'if (batch.isWhole) for', becomes: 'if (false) for' }],
   },
   'syncs-with-earlier-request': {
     fault: 'A request that was sent before the call of `sync` counts for it.',
     scenario: 'after sync',
     changes: [
       {
-        file: `${base}/live.ts`,
+        file: `${base}/streams/live.ts`,
         text: 'this.#waiting.push(resolve)',
         becomes: ';(this.#served ?? this.#waiting).push(resolve)',
       },
@@ -365,19 +371,19 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
   'stays-live': {
     fault: 'A live value that has lost its stream still says that it is live.',
     scenario: 'a live value says when',
-    changes: [{ file: `${base}/live.ts`, text: 'onFailure: markLost,' }],
+    changes: [{ file: `${base}/streams/live.ts`, text: 'onFailure: markLost,' }],
   },
   'yields-after-logout': {
     fault: 'A watch yields the values that had arrived before its login ended.',
     scenario: 'after setToken, nothing',
-    changes: [{ file: `${base}/watches.ts`, text: 'throwIfAborted(nodes.closed)' }],
+    changes: [{ file: `${base}/streams/watches.ts`, text: 'throwIfAborted(nodes.closed)' }],
   },
   'refresh-is-a-failure': {
     fault: 'A stream whose token expires counts as lost.',
     scenario: 'a live value stays live',
     changes: [
       {
-        file: `${base}/event-stream.ts`,
+        file: `${base}/streams/event-stream.ts`,
         text: "if (reason === 'reauthenticate') continue",
       },
     ],
@@ -385,7 +391,9 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
   'expired-wait-leaves-its-node': {
     fault: 'A wait whose token expires takes all streams to another node.',
     scenario: 'a live value stays live',
-    changes: [{ file: `${base}/web-socket-channel.ts`, text: 'status === 401', becomes: 'status === 0' }],
+    changes: [
+      { file: `${base}/channels/web-socket-channel.ts`, text: 'status === 401', becomes: 'status === 0' },
+    ],
   },
   'waits-for-banned-reader': {
     fault: 'A banned user keeps a stream open by not reading its end.',

@@ -1,19 +1,26 @@
 // Calls the operations of a service by their names. `connect` and the clients of our services are built on this.
 
 import { checkSignalOption, throwIfAborted } from './abort.ts'
+import { type CallOptions, holdMsMax } from './channels/messages.ts'
+import type { Node } from './channels/node.ts'
 import { checkDuration } from './encode.ts'
 import { errorOf, failureOf, resultOf, ServiceError } from './errors.ts'
-import { type FollowOptions, follow } from './event-stream.ts'
-import { ExactlyOnce, type OnceOptions } from './exactly-once.ts'
-import { type Live, LiveValues } from './live.ts'
-import { type CallOptions, holdMsMax } from './messages.ts'
-import type { Node } from './node.ts'
 import type { Nodes } from './nodes.ts'
 import type { NodeResponse, Outcome, Request } from './request.ts'
+import { ExactlyOnce, type OnceOptions } from './retry/exactly-once.ts'
 import type { RetryOptions } from './retry/loop.ts'
 import { policies } from './retry/policies.ts'
+import { type FollowOptions, follow } from './streams/event-stream.ts'
+import { type Live, LiveValues } from './streams/live.ts'
+import {
+  events,
+  type Source,
+  type Stream,
+  type StreamOptions,
+  type WatchOptions,
+  watch,
+} from './streams/watches.ts'
 import { type Codec, typedJson } from './values.ts'
-import { events, type Source, type Stream, type StreamOptions, type WatchOptions, watch } from './watches.ts'
 
 /** The types of a service, as its callers see them. Each call is a function from the input to the result. */
 export interface ServiceTypes {

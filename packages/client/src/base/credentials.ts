@@ -1,6 +1,6 @@
 // The credentials of a client, which all its nodes share, and which can change while it runs.
 
-import type { TlsOptions } from './transport.ts'
+import type { TlsOptions } from './channels/transport.ts'
 
 type Token = string | undefined
 

@@ -1,7 +1,7 @@
 // The error class of all clients, and how a response of a service becomes a result or an error.
 
+import { NoResponse } from './channels/transport.ts'
 import type { NodeResponse, Outcome } from './request.ts'
-import { NoResponse } from './transport.ts'
 
 interface ServiceErrorOptions extends ErrorOptions {
   /** Default: `unknown`. */

@@ -17,11 +17,7 @@ export {
 } from '@quorate/lease/internal'
 export { connectAdmin, connectThrough } from '../connect.ts'
 export { type InputOf, type ResultOf, ServiceCalls } from './calls.ts'
-export { encodeJson } from './encode.ts'
-export { errorOf, failureOf, resultOf } from './errors.ts'
-export { backupType } from './http-channel.ts'
-export { parseJson } from './json.ts'
-export { askMajority } from './majority.ts'
+export { backupType } from './channels/http-channel.ts'
 export {
   type CallOptions,
   formatMessage,
@@ -31,13 +27,17 @@ export {
   parseMessage,
   streamWindowBytes,
   webSocketPath,
-} from './messages.ts'
+} from './channels/messages.ts'
+export { Node, type NodeRequest } from './channels/node.ts'
+export { NoResponse } from './channels/transport.ts'
+export { encodeJson } from './encode.ts'
+export { errorOf, failureOf, resultOf } from './errors.ts'
+export { parseJson } from './json.ts'
+export { askMajority } from './majority.ts'
 export { placeholder, protectNames } from './names.ts'
-export { Node, type NodeRequest } from './node.ts'
 export { longWaitMs, Nodes } from './nodes.ts'
 export { isRenewal } from './renewals.ts'
 export type { NodeResponse, Request } from './request.ts'
 export { policies } from './retry/policies.ts'
-export { NoResponse } from './transport.ts'
+export { readBatches } from './streams/watches.ts'
 export { type Codec, fromPlainForm, plainJson, typedJson } from './values.ts'
-export { readBatches } from './watches.ts'

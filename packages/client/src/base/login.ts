@@ -2,8 +2,8 @@
 // keeps the `Nodes` with which it has started, so it cannot continue as another user. Only live values move to the next login.
 
 import { ServiceError } from './errors.ts'
-import { LiveValues } from './live.ts'
 import type { Nodes, NodesOptions } from './nodes.ts'
+import { LiveValues } from './streams/live.ts'
 
 /** An access token, or a function that returns one. `null` means signed out. With `undefined`, calls have no token. */
 export type TokenSource =

@@ -1,10 +1,10 @@
 // A node that is cut off sees all others as missing. Only the majority knows how the group really is.
 
 import type { Status } from '../types.ts'
+import type { Node } from './channels/node.ts'
+import { NoResponse } from './channels/transport.ts'
 import { hasResult, resultOf } from './errors.ts'
-import type { Node } from './node.ts'
 import type { Nodes } from './nodes.ts'
-import { NoResponse } from './transport.ts'
 
 /** Asks all other nodes for their status. Returns one that is part of a majority, or `null`. */
 export async function askMajority(

@@ -2,10 +2,10 @@
 // and then the next. So each request must be harmless when it is applied twice, or go through `ExactlyOnce`.
 
 import { checkSignalOption } from './abort.ts'
+import { defaultSilenceMs, Node, type NodeOptions } from './channels/node.ts'
 import { Credentials } from './credentials.ts'
 import { checkDuration } from './encode.ts'
 import { ServiceError } from './errors.ts'
-import { defaultSilenceMs, Node, type NodeOptions } from './node.ts'
 import type { Request } from './request.ts'
 import { type FinalResponse, type NextRequest, RetryLoop, type RetryOptions } from './retry/loop.ts'
 import { type Policy, policies } from './retry/policies.ts'

@@ -1,6 +1,6 @@
 // The requests that a client sends to a node, and their responses.
 
-import type { CallOptions } from './messages.ts'
+import type { CallOptions } from './channels/messages.ts'
 
 export interface Request {
   readonly method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'

@@ -3,9 +3,9 @@
 import { Lease } from '@quorate/lease'
 import { checkSignalOption, type SignalOptions } from '../base/abort.ts'
 import { type InputOf, ServiceCalls } from '../base/calls.ts'
+import { warnProcess } from '../base/channels/node.ts'
 import { type ChangeOptions, orNull } from '../base/conditions.ts'
 import { encodeJson } from '../base/encode.ts'
-import { warnProcess } from '../base/node.ts'
 import { type ClientOptions, Nodes } from '../base/nodes.ts'
 import type {
   JobChange,

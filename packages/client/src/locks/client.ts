@@ -2,7 +2,7 @@
 
 import { checkSignalOption, type SignalOptions } from '../base/abort.ts'
 import { ServiceCalls } from '../base/calls.ts'
-import { warnProcess } from '../base/node.ts'
+import { warnProcess } from '../base/channels/node.ts'
 import { type ClientOptions, Nodes } from '../base/nodes.ts'
 import type { LockInfo, RequestInfo } from '../types.ts'
 import type { LockCalls } from './commands.ts'

@@ -1,8 +1,8 @@
 // Follows who holds locks and who waits for them.
 
 import { throwIfAborted } from '../base/abort.ts'
-import { readAhead } from '../base/read-ahead.ts'
-import type { Change } from '../base/watches.ts'
+import { readAhead } from '../base/streams/read-ahead.ts'
+import type { Change } from '../base/streams/watches.ts'
 import type { LockInfo } from '../types.ts'
 import { holdMs, type LockCalls } from './commands.ts'
 

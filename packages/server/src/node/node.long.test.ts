@@ -190,7 +190,9 @@ test('a client that is busy while a node shuts down learns the outcome of each c
   const clients = Array.from({ length: 8 }, () => new Nodes(urls, { responseTimeoutMs: 60_000 }))
   const change = async (nodes: Nodes) => {
     const next = (previous: { readonly outcome: string } | null) =>
-      previous?.outcome === 'unknown' ? (unreachable('A request may have been applied, but got no response') as never) : request
+      previous?.outcome === 'unknown'
+        ? (unreachable('A request may have been applied, but got no response') as never)
+        : request
     is((await nodes.ask(next)).status, 200)
   }
   await Promise.all(clients.map(change))

@@ -2,11 +2,11 @@
 
 import { test } from 'uvu'
 import { equal } from 'uvu/assert'
-import { Interruption, Silence } from '../attempt.ts'
+import { Interruption, Silence } from '../channels/attempt.ts'
+import type { Node } from '../channels/node.ts'
+import { NoResponse } from '../channels/transport.ts'
 import { failureOf } from '../errors.ts'
-import type { Node } from '../node.ts'
 import type { NodeResponse } from '../request.ts'
-import { NoResponse } from '../transport.ts'
 import { type CallTerms, type Decision, decide, startCall } from './decide.ts'
 import { policies } from './policies.ts'
 

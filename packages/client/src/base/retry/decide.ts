@@ -1,11 +1,11 @@
 // Decides what a call does after each attempt. This is a pure state machine: it reads no clock, and touches no
 // connection. `Nodes.ask` carries its decisions out. The rules, such as C3.1, are those of docs/calls.md.
 
-import { Interruption, Silence } from '../attempt.ts'
+import { Interruption, Silence } from '../channels/attempt.ts'
+import type { Node } from '../channels/node.ts'
+import { NoResponse } from '../channels/transport.ts'
 import { decideOutcome, failureOf, hasResult, isFromNode, isUnavailable } from '../errors.ts'
-import type { Node } from '../node.ts'
 import type { NodeResponse, Outcome } from '../request.ts'
-import { NoResponse } from '../transport.ts'
 import { type Backoff, backoffMs } from './backoff.ts'
 import { following, type Policy, type Reaction, type Route } from './policies.ts'
 import { isStalled, noStall, type Stall, type StallSign, updateStall } from './stall.ts'

@@ -1,10 +1,10 @@
 // A node that has fallen silent may only be slow. So its attempt continues while the call asks others (C3.5 of docs/calls.md).
 
-import type { Attempt } from '../attempt.ts'
+import type { Attempt } from '../channels/attempt.ts'
+import type { Node } from '../channels/node.ts'
+import { NoResponse } from '../channels/transport.ts'
 import { hasResult } from '../errors.ts'
-import type { Node } from '../node.ts'
 import type { NodeResponse } from '../request.ts'
-import { NoResponse } from '../transport.ts'
 
 /** A call keeps waiting for this many silent attempts. */
 const silentMax = 4

@@ -1,7 +1,9 @@
 // The one loop that repeats requests. It makes the attempts of a call, and carries out what `decide` says after each.
 
 import { pause } from '@quorate/lease/internal'
-import { type Channel, Silence, type Timeouts } from '../attempt.ts'
+import { type Channel, Silence, type Timeouts } from '../channels/attempt.ts'
+import type { Node } from '../channels/node.ts'
+import { NoResponse } from '../channels/transport.ts'
 import {
   decideOutcome,
   describe,
@@ -12,10 +14,8 @@ import {
   isFromNode,
   ServiceError,
 } from '../errors.ts'
-import type { Node } from '../node.ts'
 import type { Nodes } from '../nodes.ts'
 import type { NodeResponse, Outcome, Request } from '../request.ts'
-import { NoResponse } from '../transport.ts'
 import { withJitter } from './backoff.ts'
 import {
   type AttemptResult,

@@ -1,7 +1,7 @@
 // The ways in which calls differ when an attempt fails. Section 3 of docs/calls.md has them in a table.
 
-import type { AttemptKind } from '../attempt.ts'
-import type { Node } from '../node.ts'
+import type { AttemptKind } from '../channels/attempt.ts'
+import type { Node } from '../channels/node.ts'
 
 /** What a call does when a node rejects it. */
 export type Reaction =

@@ -5,7 +5,7 @@
 // then the group works again. A call should wait for all of that. But a node that is cut off for good also says
 // `no-quorum`, and its callers should fail soon. The difference is what came before: only a stall starts with waiting.
 
-import type { Node } from '../node.ts'
+import type { Node } from '../channels/node.ts'
 
 /** What a failed attempt says about the group. */
 export type StallSign =

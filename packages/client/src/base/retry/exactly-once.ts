@@ -1,13 +1,13 @@
 // Sends a command so that the group applies it only once, although the client repeats it until a node responds. Each
 // command gets a client id with its next sequence number, and a deadline in cluster time (R10.12 of docs/protocol.md).
 
-import { rejectField } from './encode.ts'
-import { resultOf, ServiceError } from './errors.ts'
-import type { Nodes } from './nodes.ts'
-import { randomId } from './random-id.ts'
-import type { Request } from './request.ts'
-import type { FinalResponse, NextRequest, RetryOptions } from './retry/loop.ts'
-import { policies } from './retry/policies.ts'
+import { rejectField } from '../encode.ts'
+import { resultOf, ServiceError } from '../errors.ts'
+import type { Nodes } from '../nodes.ts'
+import { randomId } from '../random-id.ts'
+import type { Request } from '../request.ts'
+import type { FinalResponse, NextRequest, RetryOptions } from './loop.ts'
+import { policies } from './policies.ts'
 
 export interface OnceOptions {
   /** Aborts the attempts. The call then throws the signal's reason, and the command may still be applied. */

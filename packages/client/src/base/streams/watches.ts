@@ -1,10 +1,10 @@
 // Watches and events as their callers see them: whole commands, in order, across any number of connections.
 
-import { checkSignalOption, throwIfAborted } from './abort.ts'
+import { checkSignalOption, throwIfAborted } from '../abort.ts'
+import type { Nodes } from '../nodes.ts'
+import type { Request } from '../request.ts'
+import type { Codec } from '../values.ts'
 import { type FollowOptions, follow } from './event-stream.ts'
-import type { Nodes } from './nodes.ts'
-import type { Request } from './request.ts'
-import type { Codec } from './values.ts'
 
 /** The values of a watch, or the events of a machine. It starts when it is first read. */
 export interface Stream<Value> extends AsyncIterableIterator<Value, void> {

@@ -6,14 +6,14 @@
 
 import { pause } from '@quorate/lease/internal'
 import { createParser, type EventSourceMessage } from 'eventsource-parser'
-import { throwIfAborted } from './abort.ts'
-import { errorOf, failureOf, ServiceError } from './errors.ts'
-import type { Node } from './node.ts'
-import type { Nodes } from './nodes.ts'
-import type { Request } from './request.ts'
-import { type Backoff, backoffMs, withJitter } from './retry/backoff.ts'
-import type { NextRequest, RetryOptions } from './retry/loop.ts'
-import { policies } from './retry/policies.ts'
+import { throwIfAborted } from '../abort.ts'
+import type { Node } from '../channels/node.ts'
+import { errorOf, failureOf, ServiceError } from '../errors.ts'
+import type { Nodes } from '../nodes.ts'
+import type { Request } from '../request.ts'
+import { type Backoff, backoffMs, withJitter } from '../retry/backoff.ts'
+import type { NextRequest, RetryOptions } from '../retry/loop.ts'
+import { policies } from '../retry/policies.ts'
 
 export interface ServiceEvent {
   readonly event: string

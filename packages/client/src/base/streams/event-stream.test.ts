@@ -4,10 +4,10 @@ import { createServer } from 'node:http'
 import { text } from 'node:stream/consumers'
 import { test } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
+import { Nodes } from '../nodes.ts'
+import type { Request } from '../request.ts'
+import { listen } from '../stand-in.test-support.ts'
 import { type FollowOptions, follow } from './event-stream.ts'
-import { Nodes } from './nodes.ts'
-import type { Request } from './request.ts'
-import { listen } from './stand-in.test-support.ts'
 
 const eventText = (name: string, data: unknown): string => `event: ${name}\ndata: ${JSON.stringify(data)}\n\n`
 

@@ -6,13 +6,13 @@ import { setImmediate as nextTurn } from 'node:timers/promises'
 import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { type WebSocket, WebSocketServer } from 'ws'
-import { unlessSample } from '../../../../test/support/sample.ts'
-import { waitUntil } from '../../../../test/support/wait-until.ts'
+import { unlessSample } from '../../../../../test/support/sample.ts'
+import { waitUntil } from '../../../../../test/support/wait-until.ts'
+import { Nodes } from '../nodes.ts'
+import type { NodeResponse } from '../request.ts'
+import { listen } from '../stand-in.test-support.ts'
 import { Node } from './node.ts'
 import { openTransport } from './node-transport.ts'
-import { Nodes } from './nodes.ts'
-import type { NodeResponse } from './request.ts'
-import { listen } from './stand-in.test-support.ts'
 
 async function open(server: Server) {
   const events = new EventEmitter()

@@ -1,15 +1,15 @@
 // Sends each request to a node as one HTTP request.
 
 import { reasonOf } from '@quorate/lease/internal'
+import { encodeJson } from '../encode.ts'
+import { isUnavailable } from '../errors.ts'
+import { parseJson } from '../json.ts'
+import { protectNames } from '../names.ts'
+import type { NodeResponse } from '../request.ts'
+import { plainJson, typedJson } from '../values.ts'
 import type { Attempt, Channel } from './attempt.ts'
-import { encodeJson } from './encode.ts'
-import { isUnavailable } from './errors.ts'
-import { parseJson } from './json.ts'
 import { type CallOptions, webSocketPath } from './messages.ts'
-import { protectNames } from './names.ts'
-import type { NodeResponse } from './request.ts'
 import { type Exchange, type Message, NoResponse, type Reply, type Transport } from './transport.ts'
-import { plainJson, typedJson } from './values.ts'
 
 /** Content type of the response to `GET /backup`. */
 export const backupType = 'application/vnd.quorate.backup'

@@ -2,8 +2,8 @@
 // long, the attempt checks that the node still responds to probes (C2.1 of docs/calls.md).
 
 import { allowManyListeners, type TransientMap } from '@quorate/lease/internal'
-import type { CurrentCredentials } from './credentials.ts'
-import type { NodeResponse, Request } from './request.ts'
+import type { CurrentCredentials } from '../credentials.ts'
+import type { NodeResponse, Request } from '../request.ts'
 import { NoResponse } from './transport.ts'
 
 /** A way to one node: its WebSocket, or HTTP. */

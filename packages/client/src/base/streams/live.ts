@@ -1,13 +1,13 @@
 // Live values: each keeps the current result of a watch, for as long as it has subscribers.
 
 import { pause } from '@quorate/lease/internal'
-import { checkSignalOption, type SignalOptions, throwIfAborted } from './abort.ts'
-import { inDoubt, ServiceError } from './errors.ts'
-import type { Nodes } from './nodes.ts'
-import type { Request } from './request.ts'
-import { type Backoff, backoffMs, withJitter } from './retry/backoff.ts'
+import { checkSignalOption, type SignalOptions, throwIfAborted } from '../abort.ts'
+import { inDoubt, ServiceError } from '../errors.ts'
+import type { Nodes } from '../nodes.ts'
+import type { Request } from '../request.ts'
+import { type Backoff, backoffMs, withJitter } from '../retry/backoff.ts'
+import type { Codec } from '../values.ts'
 import { SortedRows } from './sorted-rows.ts'
-import type { Codec } from './values.ts'
 import { type Batch, type Change, hasRows, readBatches } from './watches.ts'
 
 /** The current result of a watch. Its three functions are the arguments of React's `useSyncExternalStore`. */

@@ -5,9 +5,9 @@ import { createServer, type RequestListener } from 'node:http'
 import { text } from 'node:stream/consumers'
 import { test } from 'uvu'
 import { equal, instance, is, throws } from 'uvu/assert'
+import { listen } from '../stand-in.test-support.ts'
 import * as withFetch from './browser-transport.ts'
 import * as withNode from './node-transport.ts'
-import { listen } from './stand-in.test-support.ts'
 import { type Message, NoResponse, type Reply, type Transport } from './transport.ts'
 
 const get: Message = { method: 'GET', path: '/keys/a', headers: {}, body: undefined }

@@ -3,11 +3,11 @@
 import { createServer } from 'node:http'
 import { test } from 'uvu'
 import { equal, is } from 'uvu/assert'
-import { collectGarbage } from '../../../../test/support/collect-garbage.ts'
-import { waitUntil } from '../../../../test/support/wait-until.ts'
-import { connect } from '../connect.ts'
-import type { ServiceTypes } from './calls.ts'
-import { listen } from './stand-in.test-support.ts'
+import { collectGarbage } from '../../../../../test/support/collect-garbage.ts'
+import { waitUntil } from '../../../../../test/support/wait-until.ts'
+import { connect } from '../../connect.ts'
+import type { ServiceTypes } from '../calls.ts'
+import { listen } from '../stand-in.test-support.ts'
 import type { Change } from './watches.ts'
 
 interface Types extends ServiceTypes {

@@ -1,9 +1,10 @@
 // One WebSocket to a node. It carries any number of calls and streams, and is never reopened.
 
 import { TransientMap } from '@quorate/lease/internal'
+import { isUnavailable } from '../errors.ts'
+import { parseJson } from '../json.ts'
+import type { Request } from '../request.ts'
 import { type Attempt, type Channel, type Flight, Interruption } from './attempt.ts'
-import { isUnavailable } from './errors.ts'
-import { parseJson } from './json.ts'
 import {
   type CallOptions,
   formatMessage,
@@ -13,7 +14,6 @@ import {
   parseMessage,
   streamWindowBytes,
 } from './messages.ts'
-import type { Request } from './request.ts'
 import { NoResponse, type Transport, type WebSocketConnection } from './transport.ts'
 
 export interface WebSocketOwner {

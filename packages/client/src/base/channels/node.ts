@@ -3,12 +3,12 @@
 
 import { reasonOf, TransientMap } from '@quorate/lease/internal'
 import { openTransport } from '#transport'
-import { checkSignalOption, type SignalOptions } from './abort.ts'
+import { checkSignalOption, type SignalOptions } from '../abort.ts'
+import { type CredentialOptions, Credentials } from '../credentials.ts'
+import { isFromNode, isUnavailable } from '../errors.ts'
+import type { NodeResponse, Request } from '../request.ts'
 import { Attempt, type Attempts, type Timeouts } from './attempt.ts'
-import { type CredentialOptions, Credentials } from './credentials.ts'
-import { isFromNode, isUnavailable } from './errors.ts'
 import { HttpChannel } from './http-channel.ts'
-import type { NodeResponse, Request } from './request.ts'
 import { NoResponse, type TlsOptions } from './transport.ts'
 import { fitsFrame, WebSocketChannel, type WebSocketOwner } from './web-socket-channel.ts'
 

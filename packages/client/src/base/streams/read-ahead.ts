@@ -1,5 +1,5 @@
 import { Lease } from '@quorate/lease'
-import { throwIfAborted } from './abort.ts'
+import { throwIfAborted } from '../abort.ts'
 
 /** Maximum number of unread items. An item that would exceed it waits until the caller takes another one. */
 const unreadMax = 10_000
