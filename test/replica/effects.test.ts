@@ -88,7 +88,7 @@ const onGroup = (play: Play) => () => new Group().run(play)
 function testRule(name: string, fault: SeededFault, play: Play): void {
   test(name, onGroup(play))
   test(`… which fails with the seeded fault '${fault}'`, async () => {
-    const { openReplica } = await importFaulty(fault, 'replica/open-replica.ts')
+    const { openReplica } = await importFaulty(fault, 'replica/open/open-replica.ts')
     await assertNoticed(fault, () => new Group(openReplica).run(play))
   })
 }

@@ -255,7 +255,7 @@ export const faultsInEpochs = {
   'own-chunks-among-others': {
     rule: 'R9.7',
     fault: 'A replica stores chunks of its own snapshot among those that it receives from a donor.',
-    file: 'replica/loop.ts',
+    file: 'replica/loop/loop.ts',
     text: `this.#incoming = new IncomingSnapshot()
       this.compaction?.cancel()`,
     becomes: 'this.#incoming = new IncomingSnapshot()',

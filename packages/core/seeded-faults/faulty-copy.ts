@@ -13,10 +13,10 @@ const sources = fileURLToPath(new URL('../src/', import.meta.url))
 
 /** Modules that can be imported with a fault, by path below `packages/core/src`. */
 interface Modules {
-  readonly 'machine/replicated-state.ts': typeof import('../src/machine/replicated-state.ts')
+  readonly 'machine/state/replicated-state.ts': typeof import('../src/machine/state/replicated-state.ts')
   readonly 'protocol/engine.ts': typeof import('../src/protocol/engine.ts')
-  readonly 'replica/loop.ts': typeof import('../src/replica/loop.ts')
-  readonly 'replica/open-replica.ts': typeof import('../src/replica/open-replica.ts')
+  readonly 'replica/loop/loop.ts': typeof import('../src/replica/loop/loop.ts')
+  readonly 'replica/open/open-replica.ts': typeof import('../src/replica/open/open-replica.ts')
 }
 
 /**
@@ -43,18 +43,18 @@ export async function importFaulty<Path extends keyof Modules>(
 /** Returns the replica's loop with the fault, or `undefined` (the original loop) if there is no fault. */
 export const loopWith = async (
   fault: SeededFault | undefined,
-): Promise<Modules['replica/loop.ts']['Loop'] | undefined> =>
-  fault && (await importFaulty(fault, 'replica/loop.ts')).Loop
+): Promise<Modules['replica/loop/loop.ts']['Loop'] | undefined> =>
+  fault && (await importFaulty(fault, 'replica/loop/loop.ts')).Loop
 
 /** Environment variable that names a seeded fault for the processes of a cluster. */
 export const faultVariable = 'QUORATE_SEEDED_FAULT'
 
 /** Returns `openReplica` with the seeded fault that the environment names; `undefined` if it names none. */
 export async function importFaultyOpenReplica(): Promise<
-  Modules['replica/open-replica.ts']['openReplica'] | undefined
+  Modules['replica/open/open-replica.ts']['openReplica'] | undefined
 > {
   const fault = process.env[faultVariable] as SeededFault | undefined
-  return fault && (await importFaulty(fault, 'replica/open-replica.ts')).openReplica
+  return fault && (await importFaulty(fault, 'replica/open/open-replica.ts')).openReplica
 }
 
 /**

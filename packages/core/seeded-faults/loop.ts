@@ -6,14 +6,14 @@ export const faultsInLoop = {
   'no-pauses': {
     rule: 'R7.8',
     fault: 'A replica applies all committed entries in one turn of the event loop.',
-    file: 'replica/loop.ts',
+    file: 'replica/loop/loop.ts',
     text: 'new Pacer(ports.clock.stopwatchMs)',
     becomes: 'new Pacer()',
   },
   'idle-without-digest': {
     rule: 'R13.1',
     fault: 'An idle group does not compare its states after the last entry.',
-    file: 'replica/loop.ts',
+    file: 'replica/loop/loop.ts',
     text: 'this.#compareIfIdle()',
     becomes: 'void this.#compareIfIdle',
   },

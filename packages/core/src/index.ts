@@ -11,27 +11,16 @@ export {
 } from './errors.ts'
 export { MemoryNetwork, type MemoryNetworkOptions } from './in-process/memory-network.ts'
 export { MemoryDisk } from './in-process/memory-storage.ts'
-export { type Caller, type Claims, isUser } from './machine/caller.ts'
+export { isCron, type MissedRuns, nextCronTimes } from './machine/cron/cron.ts'
+export type { CronTimesOptions } from './machine/cron/expression.ts'
+export { estimateRowBytes } from './machine/data/size.ts'
 export {
   type Combination,
   type CombinedMachine,
   combine,
   type Parts,
-} from './machine/combine.ts'
-export type {
-  AnyEffects,
-  AnyTimers,
-  Context,
-  CronWhen,
-  PartEvent,
-  Scheduled,
-  Started,
-  When,
-} from './machine/context.ts'
-export { isCron, type MissedRuns, nextCronTimes } from './machine/cron/cron.ts'
-export type { CronTimesOptions } from './machine/cron/expression.ts'
-export { estimateRowBytes } from './machine/data/size.ts'
-export { declareEvents, type EventDeclaration } from './machine/declare-events.ts'
+} from './machine/define/combine.ts'
+export { declareEvents, type EventDeclaration } from './machine/define/declare-events.ts'
 export {
   type Commands,
   type DefinedMachine,
@@ -46,7 +35,25 @@ export {
   type Reducer,
   type ReducerCommands,
   type StateOf,
-} from './machine/define-machine.ts'
+} from './machine/define/define-machine.ts'
+export type { Schema } from './machine/define/input-schemas.ts'
+export type { Draft, DraftObject, Immutable } from './machine/define/mutability.ts'
+export { estimateTimerBytes, shareMemory } from './machine/define/quotas.ts'
+export { isRejection, type RejectionCodeOf, type ReservedRejectionCode } from './machine/define/rejections.ts'
+export type {
+  MergedSettings,
+  SettingField,
+  SettingsSchema,
+  SettingValue,
+  SettingValues,
+} from './machine/define/settings/schema.ts'
+export type {
+  ResetSetting,
+  SettingsOf,
+  WithSettings,
+  WithSettingsCommand,
+} from './machine/define/settings/settings.ts'
+export type { Reusable } from './machine/define/successor.ts'
 export type { EffectDefinition, EffectRules, EffectWork } from './machine/effects/definitions.ts'
 export type { EffectOutcome } from './machine/effects/effects.ts'
 export type {
@@ -57,30 +64,23 @@ export type {
   HistoryLimits,
   HistoryRecord,
   RecordOutcome,
-} from './machine/history.ts'
-export type { Idempotency, IdempotencyPool } from './machine/idempotency.ts'
-export type { Schema } from './machine/input-schemas.ts'
-export type { Draft, DraftObject, Immutable } from './machine/mutability.ts'
-export type { DrainEnd } from './machine/nodes.ts'
-export type { PendingCall, PendingEffect, PendingTimer } from './machine/pending-work.ts'
-export { estimateTimerBytes, shareMemory } from './machine/quotas.ts'
-export { isRejection, type RejectionCodeOf, type ReservedRejectionCode } from './machine/rejections.ts'
-export type { StateMemory } from './machine/replicated-state.ts'
-export type { GroupMember, MembershipChange } from './machine/sessions.ts'
+} from './machine/history/history.ts'
+export type { PendingCall, PendingEffect, PendingTimer } from './machine/history/pending-work.ts'
+export { type Caller, type Claims, isUser } from './machine/run/caller.ts'
 export type {
-  MergedSettings,
-  SettingField,
-  SettingsSchema,
-  SettingValue,
-  SettingValues,
-} from './machine/settings/schema.ts'
-export type {
-  ResetSetting,
-  SettingsOf,
-  WithSettings,
-  WithSettingsCommand,
-} from './machine/settings/settings.ts'
-export type { Reusable } from './machine/successor.ts'
+  AnyEffects,
+  AnyTimers,
+  Context,
+  CronWhen,
+  PartEvent,
+  Scheduled,
+  Started,
+  When,
+} from './machine/run/context.ts'
+export type { Idempotency, IdempotencyPool } from './machine/state/idempotency.ts'
+export type { DrainEnd } from './machine/state/nodes.ts'
+export type { StateMemory } from './machine/state/replicated-state.ts'
+export type { GroupMember, MembershipChange } from './machine/state/sessions.ts'
 export {
   type ReadonlyTable,
   Table,
@@ -102,15 +102,29 @@ export type { Storage } from './ports/storage.ts'
 export type { Member, Transport, View } from './ports/transport.ts'
 export type { VoteLock } from './ports/vote-lock.ts'
 export type { Conflict, Evidence, Obstacle } from './protocol/output.ts'
-export type { ReplayProgress } from './replica/apply.ts'
-export type { CallOptions, SubmitOptions } from './replica/call-options.ts'
-export { checkSignalOption } from './replica/call-options.ts'
-export type { Tunables } from './replica/change-bounds.ts'
-export { describeObstacle, describeWarning } from './replica/describe.ts'
-export type { DrainOptions, NodeDrain, ResumeOptions } from './replica/drains.ts'
+export type { CallOptions, SubmitOptions } from './replica/calls/call-options.ts'
+export { checkSignalOption } from './replica/calls/call-options.ts'
+export type { Metadata } from './replica/calls/metadata.ts'
+export type { SettingReset, SettingsSection } from './replica/calls/settings.ts'
+export type { Overload } from './replica/calls/submissions.ts'
 export type { EffectAttempt, EffectLease } from './replica/effects/attempt.ts'
 export type { Term } from './replica/effects/leadership.ts'
 export type { EffectHandlers, PerformOptions } from './replica/effects/perform-options.ts'
+export type { ReplayProgress } from './replica/loop/apply.ts'
+export type { DrainOptions, NodeDrain, ResumeOptions } from './replica/members/drains.ts'
+export type { ChangeVotersOptions, VoterPlan } from './replica/members/voter-changes.ts'
+export type { Tunables } from './replica/open/change-bounds.ts'
+export { openReplica } from './replica/open/open-replica.ts'
+export type { ForceOrder, ReplicaOptions } from './replica/open/options.ts'
+export type {
+  BoundReplica,
+  PartNames,
+  PartOf,
+  PreviousReplica,
+  Replica,
+  Selector,
+} from './replica/replica.ts'
+export { describeObstacle, describeWarning } from './replica/reports/describe.ts'
 export type {
   Emitted,
   EmittedStream,
@@ -123,21 +137,7 @@ export type {
   SignalIgnored,
   VoteHeld,
   Warning,
-} from './replica/events.ts'
-export type { InspectedEntry, Inspection } from './replica/inspection.ts'
-export type { Metadata } from './replica/metadata.ts'
-export { openReplica } from './replica/open-replica.ts'
-export type { ForceOrder, ReplicaOptions } from './replica/options.ts'
-export type {
-  BoundReplica,
-  PartNames,
-  PartOf,
-  PreviousReplica,
-  Replica,
-  Selector,
-} from './replica/replica.ts'
-export type { SettingReset, SettingsSection } from './replica/settings.ts'
-export type { ReplicaStatus } from './replica/status.ts'
-export type { Overload } from './replica/submissions.ts'
-export type { SilentDisk, SlowConsumer, SlowFunction, VotersDiffer } from './replica/supervision.ts'
-export type { ChangeVotersOptions, VoterPlan } from './replica/voter-changes.ts'
+} from './replica/reports/events.ts'
+export type { InspectedEntry, Inspection } from './replica/reports/inspection.ts'
+export type { ReplicaStatus } from './replica/reports/status.ts'
+export type { SilentDisk, SlowConsumer, SlowFunction, VotersDiffer } from './replica/reports/supervision.ts'

@@ -6,8 +6,8 @@ import { equal, is, match, ok, throws } from 'uvu/assert'
 import { messageOf } from './errors.ts'
 import { defineMachine, MemoryNetwork, openReplica, Rejection, Table } from './index.ts'
 import { encode } from './machine/data/encode.ts'
-import { isDeterministic } from './machine/machine-failure.ts'
-import { asJson, asText } from './machine/show-values.ts'
+import { asJson, asText } from './machine/data/show-values.ts'
+import { isDeterministic } from './machine/run/machine-failure.ts'
 
 const test = suite('values of another realm')
 

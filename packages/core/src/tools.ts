@@ -1,11 +1,11 @@
 // Exports for tools that work with stored data: inspect it, back it up, or start a new group from it.
 
-export { type Command, commandsOf } from './machine/commands.ts'
-export { asBrief, asJson, asText } from './machine/show-values.ts'
+export { asBrief, asJson, asText } from './machine/data/show-values.ts'
+export { type Command, commandsOf } from './machine/run/commands.ts'
 export { listIndexes } from './machine/tables/table.ts'
 export { seekEntries } from './machine/tables/table-cursors.ts'
 export { type Ballot, describeBallot } from './model/ballot.ts'
-export { carryOver } from './replica/carry-over.ts'
+export { carryOver } from './replica/stored/carry-over.ts'
 export {
   checkUpgrade,
   endOf,
@@ -16,4 +16,4 @@ export {
   stateAtEnd,
   type UpgradeCheck,
   upTo,
-} from './replica/offline-tools.ts'
+} from './replica/stored/offline-tools.ts'

@@ -280,17 +280,17 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
   'ignores-old-index-key': {
     fault: "A changed row's old index key wakes nobody.",
     scenario: 'each command wakes',
-    changes: [{ file: `${machine}/reads/readers.ts`, text: '...earlier.itemsOf(order, key), ' }],
+    changes: [{ file: `${machine}/history/reads/readers.ts`, text: '...earlier.itemsOf(order, key), ' }],
   },
   'ignores-new-index-key': {
     fault: "A changed row's new index key wakes nobody.",
     scenario: 'each command wakes',
-    changes: [{ file: `${machine}/reads/readers.ts`, text: ', ...tree.itemsOf(order, key)' }],
+    changes: [{ file: `${machine}/history/reads/readers.ts`, text: ', ...tree.itemsOf(order, key)' }],
   },
   'ignores-fields': {
     fault: 'A changed field of the state wakes nobody.',
     scenario: 'each command wakes',
-    changes: [{ file: `${machine}/reads/readers.ts`, text: ' || !hasSame(earlier, state, field)' }],
+    changes: [{ file: `${machine}/history/reads/readers.ts`, text: ' || !hasSame(earlier, state, field)' }],
   },
   'missing-key-is-no-read': {
     fault: 'A new row does not wake those who have found it missing.',

@@ -3,10 +3,10 @@
 
 import { Rejection } from '../errors.ts'
 import type { EntryBody } from '../model/entry.ts'
-import type { Context } from './context.ts'
-import { defineMachine } from './define-machine.ts'
+import { defineMachine } from './define/define-machine.ts'
 import { commands, incarnation, process, type Submitted, view } from './machine.test-support.ts'
-import { type Applied, ReplicatedState } from './replicated-state.ts'
+import type { Context } from './run/context.ts'
+import { type Applied, ReplicatedState } from './state/replicated-state.ts'
 
 export interface Item {
   n: number

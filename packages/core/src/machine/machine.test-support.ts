@@ -4,10 +4,10 @@ import { QuorateError } from '../errors.ts'
 import type { CommandsBody, Participant, TickBody, ViewBody, VoterClock } from '../model/entry.ts'
 import { unite } from '../model/group.ts'
 import type { Departed, Incarnation, Process, Role, StoreId } from '../model/identity.ts'
-import { encodeCommand } from './commands.ts'
-import type { Machine } from './define-machine.ts'
-import { explain } from './machine-failure.ts'
-import { type Applied, ReplicatedState } from './replicated-state.ts'
+import type { Machine } from './define/define-machine.ts'
+import { encodeCommand } from './run/commands.ts'
+import { explain } from './run/machine-failure.ts'
+import { type Applied, ReplicatedState } from './state/replicated-state.ts'
 
 export function incarnation(number: number): Incarnation {
   return number as Incarnation

@@ -4,7 +4,7 @@ import type { Test } from 'uvu'
 import { assertNoticed } from '../../seeded-faults/assert-noticed.ts'
 import type { SeededFault } from '../../seeded-faults/catalogue.ts'
 import { importFaulty } from '../../seeded-faults/faulty-copy.ts'
-import { ReplicatedState } from './replicated-state.ts'
+import { ReplicatedState } from './state/replicated-state.ts'
 
 /** `scenario` must succeed with the product's class, and fail with a copy that has the fault. */
 export function testRule(
@@ -15,7 +15,7 @@ export function testRule(
 ): void {
   test(name, () => scenario(ReplicatedState))
   test(`… which fails with the seeded fault '${fault}'`, async () => {
-    const faulty = await importFaulty(fault, 'machine/replicated-state.ts')
+    const faulty = await importFaulty(fault, 'machine/state/replicated-state.ts')
     await assertNoticed(fault, () => scenario(faulty.ReplicatedState))
   })
 }

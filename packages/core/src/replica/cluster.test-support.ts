@@ -2,9 +2,9 @@
 
 import { QuorateError, Rejection } from '../errors.ts'
 import { MemoryNetwork } from '../in-process/memory-network.ts'
-import { defineMachine } from '../machine/define-machine.ts'
-import { openReplica } from './open-replica.ts'
-import type { ReplicaOptions } from './options.ts'
+import { defineMachine } from '../machine/define/define-machine.ts'
+import { openReplica } from './open/open-replica.ts'
+import type { ReplicaOptions } from './open/options.ts'
 import type { Replica } from './replica.ts'
 
 export const counter = defineMachine({

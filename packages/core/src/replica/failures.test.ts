@@ -7,10 +7,10 @@ import { waitUntil } from '../../../../test/support/wait-until.ts'
 import type { Rejection } from '../errors.ts'
 import { MemoryNetwork } from '../in-process/memory-network.ts'
 import { MemoryDisk } from '../in-process/memory-storage.ts'
-import { defineMachine } from '../machine/define-machine.ts'
+import { defineMachine } from '../machine/define/define-machine.ts'
 import type { Channel, Transport, TransportListener } from '../ports/transport.ts'
 import { type Cluster, type CounterReplica, failureOf, onCluster, onOneNode } from './cluster.test-support.ts'
-import { openReplica } from './open-replica.ts'
+import { openReplica } from './open/open-replica.ts'
 
 const test = suite('failures')
 type Three = [CounterReplica, CounterReplica, CounterReplica]

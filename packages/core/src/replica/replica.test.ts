@@ -5,9 +5,9 @@ import * as assert from 'uvu/assert'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { QuorateError, Rejection } from '../errors.ts'
 import { MemoryNetwork } from '../in-process/memory-network.ts'
-import { defineMachine, type StateOf } from '../machine/define-machine.ts'
+import { defineMachine, type StateOf } from '../machine/define/define-machine.ts'
 import { type CounterReplica, type counter, failureOf, onCluster, onOneNode } from './cluster.test-support.ts'
-import { openReplica } from './open-replica.ts'
+import { openReplica } from './open/open-replica.ts'
 import type { Replica } from './replica.ts'
 
 const test = suite('replica')
@@ -223,7 +223,9 @@ test('the types of inputs, results and state follow from the reducers', () => {
       (state) => state.value,
       (value, before) => same<typeof value | typeof before, number>(true),
     )
-    replica.on('leader', ({ leader }) => same<typeof leader, import('./events.ts').Leader | null>(true))
+    replica.on('leader', ({ leader }) =>
+      same<typeof leader, import('./reports/events.ts').Leader | null>(true),
+    )
     return [
       // @ts-expect-error the input is a number
       () => replica.submit.add('5'),

@@ -2,36 +2,41 @@
 
 import { failOnProblem, nodeidsProblem, unknownName } from '../check-options.ts'
 import { badOption, QuorateError } from '../errors.ts'
-import type { Parts } from '../machine/combine.ts'
-import type { Commands, EventOf, Machine, StateOf } from '../machine/define-machine.ts'
+import type { Parts } from '../machine/define/combine.ts'
+import type { Commands, EventOf, Machine, StateOf } from '../machine/define/define-machine.ts'
 import { checkLabels } from '../machine/effects/labels.ts'
-import { History } from '../machine/history.ts'
-import type { MachineView } from '../machine/machine-view.ts'
-import { upgradeHoldKey } from '../machine/metadata.ts'
-import { listEffects, listTimers, type PendingEffect, type PendingTimer } from '../machine/pending-work.ts'
+import { History } from '../machine/history/history.ts'
+import type { MachineView } from '../machine/history/machine-view.ts'
+import {
+  listEffects,
+  listTimers,
+  type PendingEffect,
+  type PendingTimer,
+} from '../machine/history/pending-work.ts'
+import { upgradeHoldKey } from '../machine/state/metadata.ts'
 import type { ReadonlyTable, TableChange } from '../machine/tables/table.ts'
 import type { ReplicaBounds } from '../model/limits-and-timeouts.ts'
 import type { Stored } from '../ports/storage.ts'
-import { notAFunction } from './call-errors.ts'
+import { notAFunction } from './calls/call-errors.ts'
 import {
   type CallOptions,
   checkSignalOption,
   checkSubmitOptions,
   type SubmitOptions,
-} from './call-options.ts'
-import type { Tunables } from './change-bounds.ts'
-import type { DrainOptions, ResumeOptions } from './drains.ts'
+} from './calls/call-options.ts'
+import type { Metadata } from './calls/metadata.ts'
+import { listSettingsSections, type SettingsSection } from './calls/settings.ts'
 import type { Term } from './effects/leadership.ts'
 import { type EffectHandlers, type PerformOptions, workOf } from './effects/perform-options.ts'
-import type { EmittedStream, ReplicaEventMap, ReplicaEventName } from './events.ts'
-import { type Inspection, inspectReplica } from './inspection.ts'
-import type { Metadata } from './metadata.ts'
-import type { ForceOrder } from './options.ts'
+import { capture } from './loop/snapshots.ts'
+import type { DrainOptions, ResumeOptions } from './members/drains.ts'
+import type { ChangeVotersOptions, VoterPlan } from './members/voter-changes.ts'
+import type { Tunables } from './open/change-bounds.ts'
+import type { ForceOrder } from './open/options.ts'
+import type { EmittedStream, ReplicaEventMap, ReplicaEventName } from './reports/events.ts'
+import { type Inspection, inspectReplica } from './reports/inspection.ts'
+import { type ReplicaStatus, statusOf } from './reports/status.ts'
 import type { ReplicaRuntime } from './runtime.ts'
-import { listSettingsSections, type SettingsSection } from './settings.ts'
-import { capture } from './snapshots.ts'
-import { type ReplicaStatus, statusOf } from './status.ts'
-import type { ChangeVotersOptions, VoterPlan } from './voter-changes.ts'
 
 /** Returns a part of the machine's state. It must not change the state. */
 export type Selector<M, T> = (state: StateOf<M>) => T

@@ -1,21 +1,21 @@
 // The runtime connects the parts of one open replica. It passes the application's calls and the transport's events to
-// the event loop (loop.ts), and the results to the callers.
+// the event loop (loop/loop.ts), and the results to the callers.
 //
 // The path of one `submit`:
 //
 // 1. replica.ts finds the command's function, and calls `submit` below.
-// 2. submissions.ts encodes the command, and admits it if the limits allow.
-// 3. loop.ts hands it to the protocol engine, and carries out the engine's outputs.
+// 2. calls/submissions.ts encodes the command, and admits it if the limits allow.
+// 3. loop/loop.ts hands it to the protocol engine, and carries out the engine's outputs.
 // 4. protocol/proposals.ts gives the command its number and proposes it. The group then commits it.
-// 5. apply.ts applies the committed entry to the machine's state, and collects the outcome.
-// 6. The outcome returns to submissions.ts, which responds to the caller.
+// 5. loop/apply.ts applies the committed entry to the machine's state, and collects the outcome.
+// 6. The outcome returns to calls/submissions.ts, which responds to the caller.
 
 import { random53 } from '../digest.ts'
 import { messageOf, QuorateError, type QuorateErrorCode } from '../errors.ts'
 import { forbidInMachine } from '../machine/determinism/guard.ts'
-import type { MachineFailure } from '../machine/machine-failure.ts'
-import type { MachineView } from '../machine/machine-view.ts'
-import { ReplicatedState } from '../machine/replicated-state.ts'
+import type { MachineView } from '../machine/history/machine-view.ts'
+import type { MachineFailure } from '../machine/run/machine-failure.ts'
+import { ReplicatedState } from '../machine/state/replicated-state.ts'
 import { describeBallot } from '../model/ballot.ts'
 import type { Index } from '../model/entry.ts'
 import { allVoters, isQuorum, sameNodes, sameVoters, unite, type VoterSet } from '../model/group.ts'
@@ -36,27 +36,33 @@ import {
   needlessForce,
   noQuorum,
   withCallerStack,
-} from './call-errors.ts'
-import { type CallOptions, checkCallOptions, type SubmitOptions } from './call-options.ts'
-import { changeBounds, changedNames, engineBounds, type Tunables, tuneBounds } from './change-bounds.ts'
+} from './calls/call-errors.ts'
+import { type CallOptions, checkCallOptions, type SubmitOptions } from './calls/call-options.ts'
+import { Metadata } from './calls/metadata.ts'
+import { Reads } from './calls/reads.ts'
+import { describeReset } from './calls/settings.ts'
+import { Submissions } from './calls/submissions.ts'
 import { CronSearch } from './cron/search.ts'
-import { Drains } from './drains.ts'
 import { Leadership, leaderIn } from './effects/leadership.ts'
 import { EffectWorker } from './effects/worker.ts'
-import { type Leader, MachineEvents, ReplicaEvents, StateSubscriptions, type Warning } from './events.ts'
-import { handOver } from './hand-over.ts'
-import { Inbox } from './inbox.ts'
-import { Loop, type LoopEngineOptions, type LoopListener, type LoopStorage } from './loop.ts'
-import { Metadata } from './metadata.ts'
-import { type CompleteOptions, completeForce, type ForceOrder } from './options.ts'
-import { Participation } from './participation.ts'
-import { Reads } from './reads.ts'
-import { makeReport, Reporter } from './reporter.ts'
-import { describeReset } from './settings.ts'
-import { archiveOnFirstWrite, machineVersions, protocolVersions } from './stored-state.ts'
-import { Submissions } from './submissions.ts'
-import { ConsumerWatch, DiskWatch, Divergences, SlowFunctions } from './supervision.ts'
-import { VoterChanges } from './voter-changes.ts'
+import { Inbox } from './loop/inbox.ts'
+import { Loop, type LoopEngineOptions, type LoopListener, type LoopStorage } from './loop/loop.ts'
+import { Drains } from './members/drains.ts'
+import { handOver } from './members/hand-over.ts'
+import { Participation } from './members/participation.ts'
+import { makeReport, Reporter } from './members/reporter.ts'
+import { VoterChanges } from './members/voter-changes.ts'
+import { changeBounds, changedNames, engineBounds, type Tunables, tuneBounds } from './open/change-bounds.ts'
+import { type CompleteOptions, completeForce, type ForceOrder } from './open/options.ts'
+import {
+  type Leader,
+  MachineEvents,
+  ReplicaEvents,
+  StateSubscriptions,
+  type Warning,
+} from './reports/events.ts'
+import { ConsumerWatch, DiskWatch, Divergences, SlowFunctions } from './reports/supervision.ts'
+import { archiveOnFirstWrite, machineVersions, protocolVersions } from './stored/stored-state.ts'
 
 /** The options of the replica, with what `openReplica` has opened so far. */
 export interface RuntimeOptions extends CompleteOptions {

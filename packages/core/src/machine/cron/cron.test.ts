@@ -3,10 +3,10 @@
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { VoterClock } from '../../model/entry.ts'
-import type { CronWhen } from '../context.ts'
-import { defineMachine } from '../define-machine.ts'
+import { defineMachine } from '../define/define-machine.ts'
 import { commands, process, tick, view } from '../machine.test-support.ts'
-import { ReplicatedState } from '../replicated-state.ts'
+import type { CronWhen } from '../run/context.ts'
+import { ReplicatedState } from '../state/replicated-state.ts'
 import { isCron, nextCronTimes, searchCron } from './cron.ts'
 import { cronProblem } from './expression.ts'
 

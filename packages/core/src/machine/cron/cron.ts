@@ -5,7 +5,7 @@
 // replicas use these times.
 
 import { badOption, messageOf } from '../../errors.ts'
-import type { CronTimer } from '../timers.ts'
+import type { CronTimer } from '../state/timers.ts'
 import { type CronTimesOptions, cronProblem, timesOfCron } from './expression.ts'
 
 /** Policy for times at which the group could not run the timer: see `CronWhen.missed`. */

@@ -17,9 +17,9 @@ import zlib from 'node:zlib'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { QuorateError } from '../../errors.ts'
-import { defineMachine } from '../define-machine.ts'
+import { defineMachine } from '../define/define-machine.ts'
 import { commands, errorOf, incarnation, process as member, view } from '../machine.test-support.ts'
-import { ReplicatedState } from '../replicated-state.ts'
+import { ReplicatedState } from '../state/replicated-state.ts'
 import { runGuarded } from './guard.ts'
 
 const own = incarnation(1)

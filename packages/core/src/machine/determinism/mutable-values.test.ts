@@ -2,11 +2,11 @@ import { original } from 'immer'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { Rejection } from '../../errors.ts'
-import type { Context } from '../context.ts'
-import { defineMachine, type StateOf } from '../define-machine.ts'
+import { defineMachine, type StateOf } from '../define/define-machine.ts'
 import { commands, incarnation, process as member, type Submitted, view } from '../machine.test-support.ts'
-import { explain } from '../machine-failure.ts'
-import { type Applied, ReplicatedState } from '../replicated-state.ts'
+import type { Context } from '../run/context.ts'
+import { explain } from '../run/machine-failure.ts'
+import { type Applied, ReplicatedState } from '../state/replicated-state.ts'
 
 const begin = () => ({
   bytes: new Uint8Array([1, 2, 3]),

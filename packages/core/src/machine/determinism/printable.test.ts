@@ -5,10 +5,10 @@ import { PassThrough } from 'node:stream'
 import { inspect } from 'node:util'
 import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
-import { defineMachine } from '../define-machine.ts'
+import { defineMachine } from '../define/define-machine.ts'
+import { recordReads } from '../history/reads/read-set.ts'
 import { commands, incarnation, process as member, view } from '../machine.test-support.ts'
-import { recordReads } from '../reads/read-set.ts'
-import { ReplicatedState } from '../replicated-state.ts'
+import { ReplicatedState } from '../state/replicated-state.ts'
 import { Table } from '../tables/table.ts'
 
 const output = new PassThrough({ encoding: 'utf8' })

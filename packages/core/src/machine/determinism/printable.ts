@@ -1,7 +1,7 @@
 // The console looks behind proxies. So for a draft, it would print immer's internals instead of the data.
 
 import { isMap, isSet, localPrototype } from '../../realms.ts'
-import { isTable } from '../show-values.ts'
+import { isTable } from '../data/show-values.ts'
 
 /**
  * Returns the arguments for a method of the console, with copies in place of drafts. Unlike immer's `current`, it finds

@@ -1,8 +1,8 @@
 import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
-import { defineMachine } from '../define-machine.ts'
+import { defineMachine } from '../define/define-machine.ts'
 import { commands, incarnation, process as member, view } from '../machine.test-support.ts'
-import { ReplicatedState } from '../replicated-state.ts'
+import { ReplicatedState } from '../state/replicated-state.ts'
 
 const machine = defineMachine({
   name: 'styles',

@@ -1,8 +1,8 @@
 import { inspect } from 'node:util'
 import { checkChoice, failOnProblem, namesOf, unknownName } from '../../check-options.ts'
 import { badOption } from '../../errors.ts'
-import type { InputOf } from '../context.ts'
-import { waitMsMax } from '../nodes.ts'
+import type { InputOf } from '../run/context.ts'
+import { waitMsMax } from '../state/nodes.ts'
 import { type EffectOutcome, isReserved, type Placement } from './effects.ts'
 import { checkLabels } from './labels.ts'
 

@@ -2,9 +2,9 @@
 
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { defineMachine } from '../define-machine.ts'
+import { defineMachine } from '../define/define-machine.ts'
 import { commands, process, tick, view } from '../machine.test-support.ts'
-import { type Applied, ReplicatedState } from '../replicated-state.ts'
+import { type Applied, ReplicatedState } from '../state/replicated-state.ts'
 import type { Effect, EffectOutcome, Offer, Settlement } from './effects.ts'
 
 const machine = defineMachine({

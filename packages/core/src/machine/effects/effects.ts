@@ -6,13 +6,13 @@
 // renew the lease in time, it loses all its effects.
 
 import type { Incarnation, Process } from '../../model/identity.ts'
-import { type CommandSource, encodeCommand } from '../commands.ts'
 import { decode } from '../data/decode.ts'
 import { encode } from '../data/encode.ts'
-import { HashedMap } from '../hashed-map.ts'
-import { Journal } from '../journal.ts'
-import { Nodes, noNodes, type SavedNodes } from '../nodes.ts'
-import type { GroupMember } from '../sessions.ts'
+import { Journal } from '../data/journal.ts'
+import { type CommandSource, encodeCommand } from '../run/commands.ts'
+import { HashedMap } from '../state/hashed-map.ts'
+import { Nodes, noNodes, type SavedNodes } from '../state/nodes.ts'
+import type { GroupMember } from '../state/sessions.ts'
 import { type SortedEffects, sortedEffects, WaitingEffects } from './waiting.ts'
 
 /** Maximum `concurrency` of an offer. Each assignment takes CPU time on every replica. */

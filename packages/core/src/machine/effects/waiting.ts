@@ -2,7 +2,7 @@
 // effect of a queue can perform all of them. So assigning only looks at the first effect of each queue, and an effect
 // that nobody can perform delays no other queue.
 
-import { BTree } from '../sorted-tree.ts'
+import { BTree } from '../data/sorted-tree.ts'
 import type { Effect } from './effects.ts'
 
 export type SortedEffects = BTree<Effect, true>

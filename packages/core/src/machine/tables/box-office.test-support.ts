@@ -2,8 +2,7 @@
 
 import { Rejection } from '../../errors.ts'
 import type { EntryBody } from '../../model/entry.ts'
-import type { Context } from '../context.ts'
-import { type DraftState, defineMachine, type StateOf } from '../define-machine.ts'
+import { type DraftState, defineMachine, type StateOf } from '../define/define-machine.ts'
 import {
   commands,
   incarnation,
@@ -12,7 +11,8 @@ import {
   throwFailure,
   view,
 } from '../machine.test-support.ts'
-import { type Applied, ReplicatedState } from '../replicated-state.ts'
+import type { Context } from '../run/context.ts'
+import { type Applied, ReplicatedState } from '../state/replicated-state.ts'
 import { Table } from './table.ts'
 
 export interface Seat {

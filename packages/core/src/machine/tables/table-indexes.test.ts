@@ -3,7 +3,7 @@
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { Rejection } from '../../errors.ts'
-import { defineMachine, type StateOf } from '../define-machine.ts'
+import { defineMachine, type StateOf } from '../define/define-machine.ts'
 import {
   commands,
   errorOf,
@@ -14,7 +14,7 @@ import {
   throwFailure,
   view,
 } from '../machine.test-support.ts'
-import { ReplicatedState } from '../replicated-state.ts'
+import { ReplicatedState } from '../state/replicated-state.ts'
 import { type ReadonlyTable, Table } from './table.ts'
 
 const test = suite('indexes of tables')

@@ -6,8 +6,8 @@
 
 import { badOption, messageOf } from '../../errors.ts'
 import { estimateBytes } from '../data/size.ts'
+import { BTree } from '../data/sorted-tree.ts'
 import { lendMutables } from '../determinism/mutable-values.ts'
-import { BTree } from '../sorted-tree.ts'
 
 type Tree = BTree<IndexItem, undefined>
 

@@ -6,8 +6,8 @@
 import { encode } from '../data/encode.ts'
 import { PackedValue } from '../data/frozen-copy.ts'
 import { rowBytes } from '../data/size.ts'
+import { BTree, countBelow, diffTrees } from '../data/sorted-tree.ts'
 import { Walk, walkAll } from '../data/walk.ts'
-import { BTree, countBelow, diffTrees } from '../sorted-tree.ts'
 import {
   emptyIndexes,
   type IndexBounds,

@@ -8,10 +8,10 @@ import { type InspectOptions, inspect } from 'node:util'
 import { failOnProblem, namesOf, unknownName } from '../../check-options.ts'
 import { badOption, messageOf, QuorateError } from '../../errors.ts'
 import { describedAs } from '../data/encode.ts'
+import { mayMakeTable } from '../data/journal.ts'
+import type { Draft, Immutable } from '../define/mutability.ts'
 import { lendMutables } from '../determinism/mutable-values.ts'
-import { createImmer } from '../drafts.ts'
-import { mayMakeTable } from '../journal.ts'
-import type { Draft, Immutable } from '../mutability.ts'
+import { createImmer } from '../run/drafts.ts'
 import { type Scan, scanProperty } from './table-cursors.ts'
 import {
   type IndexBounds,

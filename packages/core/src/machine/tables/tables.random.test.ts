@@ -12,12 +12,13 @@ import { isSample } from '../../../../../test/support/sample.ts'
 import { Rejection } from '../../errors.ts'
 import type { EntryBody } from '../../model/entry.ts'
 import { choiceFrom } from '../../seeded-random.test-support.ts'
-import type { Context } from '../context.ts'
 import { ChunkDecoder } from '../data/chunk-decoder.ts'
 import type { ChunkEncoder } from '../data/chunk-encoder.ts'
 import { encode } from '../data/encode.ts'
-import { defineMachine, type ReadonlyState } from '../define-machine.ts'
-import { History, HistoryLog } from '../history.ts'
+import { defineMachine, type ReadonlyState } from '../define/define-machine.ts'
+import type { Immutable } from '../define/mutability.ts'
+import { History, HistoryLog } from '../history/history.ts'
+import { MachineView } from '../history/machine-view.ts'
 import {
   commands,
   incarnation,
@@ -26,17 +27,16 @@ import {
   tick,
   view,
 } from '../machine.test-support.ts'
-import { MachineView } from '../machine-view.ts'
-import type { Immutable } from '../mutability.ts'
+import type { Context } from '../run/context.ts'
+import type { CommandOutcome } from '../run/responses.ts'
 import {
   Bug,
   type NaiveCommand,
   NaiveRejection,
   type NaiveSchedule,
   NaiveState,
-} from '../naive-state.test-support.ts'
-import { ReplicatedState } from '../replicated-state.ts'
-import type { CommandOutcome } from '../responses.ts'
+} from '../state/naive-state.test-support.ts'
+import { ReplicatedState } from '../state/replicated-state.ts'
 import { type Indexed, NaiveTable, type Rows } from './naive-table.test-support.ts'
 import { Table } from './table.ts'
 import type { IndexKey } from './table-indexes.ts'

@@ -2,7 +2,7 @@
 // first member does this. Each of the others waits for its turn, and searches only if the times are still missing.
 
 import { type CronTimes, isCron, searchCron } from '../../machine/cron/cron.ts'
-import type { CronTimer } from '../../machine/timers.ts'
+import type { CronTimer } from '../../machine/state/timers.ts'
 import type { CancelTimer, Clock } from '../../ports/clock.ts'
 
 interface CronSearchOptions {

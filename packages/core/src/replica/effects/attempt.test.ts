@@ -1,7 +1,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { encode } from '../../machine/data/encode.ts'
-import { systemClock } from '../clock.ts'
+import { systemClock } from '../open/clock.ts'
 import { Attempt, type EffectAttempt, type EffectHandler } from './attempt.ts'
 
 function begin(handler: EffectHandler, leaseLeftMs: () => number): Attempt {

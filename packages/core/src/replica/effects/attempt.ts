@@ -8,7 +8,7 @@ import { frozenCopy } from '../../machine/data/frozen-copy.ts'
 import type { EffectRules } from '../../machine/effects/definitions.ts'
 import type { Effect, EffectOutcome } from '../../machine/effects/effects.ts'
 import type { CancelTimer, Clock } from '../../ports/clock.ts'
-import { leaseEnded } from '../call-errors.ts'
+import { leaseEnded } from '../calls/call-errors.ts'
 
 /** The right to perform an effect. It is renewed while the replica can reach its group. */
 export interface EffectLease extends HeldLease {

@@ -8,7 +8,7 @@ import type { EffectRules } from '../../machine/effects/definitions.ts'
 import { type Effects, leadership, reservedKey } from '../../machine/effects/effects.ts'
 import type { Incarnation } from '../../model/identity.ts'
 import type { Clock } from '../../ports/clock.ts'
-import type { Leader, LeadingFailed, ReplicaEventMap } from '../events.ts'
+import type { Leader, LeadingFailed, ReplicaEventMap } from '../reports/events.ts'
 import { type EffectAttempt, graceMs } from './attempt.ts'
 import type { EffectWorker } from './worker.ts'
 

@@ -3,7 +3,7 @@ import { is, ok } from 'uvu/assert'
 import { encode } from '../../machine/data/encode.ts'
 import { Effects } from '../../machine/effects/effects.ts'
 import type { Incarnation } from '../../model/identity.ts'
-import { systemClock } from '../clock.ts'
+import { systemClock } from '../open/clock.ts'
 import type { EffectAttempt } from './attempt.ts'
 import { EffectWorker } from './worker.ts'
 

@@ -22,8 +22,8 @@ import {
 import type { Incarnation } from '../../model/identity.ts'
 import type { CancelTimer, Clock } from '../../ports/clock.ts'
 import { leapMsMax } from '../../protocol/time.ts'
-import { leaseEnded } from '../call-errors.ts'
-import type { SignalIgnored } from '../events.ts'
+import { leaseEnded } from '../calls/call-errors.ts'
+import type { SignalIgnored } from '../reports/events.ts'
 import { Attempt, type EffectHandler, endingMs, graceMs, unrecordable } from './attempt.ts'
 
 interface Assignment {

@@ -49,7 +49,7 @@ test(`${seeds} seeds reach every kind of event`, () => {
 })
 
 test('a seeded fault is noticed, and the run that shows it is shrunk', async () => {
-  const { Loop } = await importFaulty('commit-on-own-delivery', 'replica/loop.ts')
+  const { Loop } = await importFaulty('commit-on-own-delivery', 'replica/loop/loop.ts')
   const options = { nodes: 3, steps: 1500, Loop }
   const seed = Array.from({ length: 50 }, (_, place) => place + 1).find(
     (each) => playProtocol({ ...options, seed: each }).violation !== undefined,

@@ -1,0 +1,80 @@
+// The text of an error may differ between builds, and between versions of Node.js. It must decide nothing (R13.8).
+
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { Rejection } from '../../errors.ts'
+import { defineMachine } from '../define/define-machine.ts'
+import { commands, incarnation, process, type Submitted, tick, view } from '../machine.test-support.ts'
+import { ReplicatedState } from '../state/replicated-state.ts'
+import { testRule } from '../test-rule.test-support.ts'
+import { phases } from './machine-failure.ts'
+
+/** Returns a machine in which each kind of function throws `error`. */
+function throwing(error: Error) {
+  const fail = (): never => {
+    throw error
+  }
+  const previous = defineMachine({
+    name: 'throwing',
+    version: 1,
+    initial: () => ({}),
+    limits: { idempotencyBytesMax: 4000 },
+    timers: { fail },
+    effects: { fail: { done: fail } },
+    onMembership: fail,
+    reducers: {
+      fail,
+      prepare(_state, _input: undefined, ctx) {
+        ctx.schedule('timer', { afterMs: 0 }, 'fail')
+        ctx.start('effect', 'fail')
+        ctx.stop('effect')
+      },
+    },
+  })
+  return defineMachine({ ...previous.definition, version: 2, previous, migrate: (): object => fail() })
+}
+
+const keyed = (key: number): Submitted => ['$once', ['ann', `${key}`, null, 0, 'fail', undefined]]
+const opening = view({ participants: [process(1)] })
+
+/** Returns the digest, that of a restored snapshot, and the codes of the outcomes after each entry. */
+function play(State: typeof ReplicatedState, error: Error): unknown[] {
+  const replicated = new ReplicatedState(throwing(error))
+  const filling = Array.from({ length: 12 }, (_, key) => commands([keyed(key)], { first: 3 + key }))
+  const failed = new Set<unknown>(['commands'])
+  const steps = [opening, commands([['prepare'], ['fail']]), ...filling, tick(1e9)].flatMap((body) => {
+    const { outcomes, failures } = replicated.apply(replicated.index + 1, body, incarnation(1))
+    for (const each of [...failures, replicated.tryMigration().failure]) failed.add(each?.phase)
+    const codes = outcomes.map((each) => (each.type === 'rejected' ? each.rejection.code : each.type))
+    const restored = new State(throwing(error))
+    restored.restore(replicated.snapshot())
+    return [replicated.digest(), restored.digest(), ...codes]
+  })
+  assert.equal(failed, new Set(phases))
+  assert.ok(steps.includes('$full'))
+  return steps
+}
+
+testRule(test, 'no digest and no limit depends on the text of an error', 'digest-with-messages', (State) => {
+  for (const make of [(text: string) => new Error(text), (text: string) => new Rejection('no', text)])
+    for (const text of ['', 'Sold out', `x${'😀'.repeat(5000)}`])
+      assert.equal(play(State, make(text)), play(State, make('Sold uot')))
+})
+
+test('after a snapshot, a session has the whole message, and an idempotency key has its start', () => {
+  const text = 'Sold out. '.repeat(100)
+  const donor = new ReplicatedState(throwing(new Rejection('no', text)))
+  donor.apply(1, opening, incarnation(1))
+  donor.apply(2, commands([keyed(1)]), incarnation(1))
+  const joiner = new ReplicatedState(throwing(new Rejection('no')))
+  joiner.restore(donor.snapshot())
+  joiner.apply(3, commands([keyed(1)], { first: 2 }), incarnation(1))
+  assert.equal(
+    joiner.storedOutcomes(incarnation(1)).map((each) => each.type === 'rejected' && each.rejection.message),
+    [text, text.slice(0, 400)],
+  )
+  joiner.apply(4, commands([['fail']], { first: 3, lowest: 3, timeMs: 1e9 }), incarnation(1))
+  assert.not.ok(Buffer.from(joiner.snapshot()).includes('Sold out'), 'the message expires with its key')
+})
+
+test.run()

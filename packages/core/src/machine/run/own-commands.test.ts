@@ -1,0 +1,155 @@
+// Malformed inputs of Quorate's own commands. No replica submits them, but every process that Corosync admits can.
+
+import { suite } from 'uvu'
+import * as assert from 'uvu/assert'
+import { defineMachine } from '../define/define-machine.ts'
+import type { Effect } from '../effects/effects.ts'
+import { commands, process, tick, view } from '../machine.test-support.ts'
+import { ReplicatedState } from '../state/replicated-state.ts'
+
+const test = suite('forged commands of Quorate itself')
+
+const machine = defineMachine({
+  name: 'forged',
+  version: 1,
+  initial: () => ({ ended: 0 }),
+  timers: { ring() {} },
+  effects: {
+    run: {
+      done(state) {
+        state.ended += 1
+      },
+    },
+  },
+  reducers: {
+    begin(_state, _, { start, schedule }) {
+      for (const key of ['performed', 'waiting']) start(key, 'run')
+      schedule('alarm', { cron: '0 2 * * *' }, 'ring')
+    },
+  },
+})
+
+const run = { concurrency: 1, attemptsIfLost: 1 }
+const offer = { leaseMs: 10_000, effects: { run }, labels: new Set() }
+
+/** A group in which one effect is running, another one waits, and the times of a cron timer are not known yet. */
+class Group {
+  readonly replicated = new ReplicatedState(machine)
+  #sent = 0
+
+  constructor() {
+    this.replicated.apply(1, view({ participants: [process(1)] }), process(1).incarnation)
+    this.submit('$offer', offer)
+    this.submit('begin')
+  }
+
+  submit(name: string, input?: unknown): void {
+    this.#sent += 1
+    const body = commands([[name, input]], { first: this.#sent })
+    this.replicated.apply(this.replicated.index + 1, body, process(1).incarnation)
+  }
+
+  get quorateState(): unknown {
+    return [this.replicated.effects.save(), this.replicated.cronSearches(1), this.replicated.metadata]
+  }
+}
+
+/** Returns a copy of `valid` for each of `values`, with this value in `field`. */
+const withEach = (valid: object, field: string, values: readonly unknown[]): object[] =>
+  values.map((value) => ({ ...valid, [field]: value }))
+
+const nonsense = [undefined, null, Number.NaN, Number.POSITIVE_INFINITY, -1, 1e15, '1', 1n, {}, [1]]
+
+function assertIgnored(name: string, inputs: readonly unknown[]): void {
+  const group = new Group()
+  const before = group.quorateState
+  for (const [place, input] of [null, undefined, 5, 'text', ...inputs].entries()) {
+    group.submit(name, input)
+    assert.equal(group.quorateState, before, `input ${place}`)
+  }
+  // The lease expires, and the effect that was waiting is performed.
+  group.replicated.apply(group.replicated.index + 1, tick(11_000), process(1).incarnation)
+  group.submit('$offer', offer)
+  assert.is(group.replicated.state.ended, 1)
+  assert.is(group.replicated.effects.get('waiting')?.worker, 1)
+}
+
+test('a malformed offer changes nothing', () => {
+  const many = Array.from({ length: 1_000 }, (_, label) => `${label}`)
+  assertIgnored('$offer', [
+    ...withEach(offer, 'leaseMs', nonsense),
+    ...withEach(offer, 'effects', [null, { run: null }, { $other: run }]),
+    ...withEach(run, 'concurrency', nonsense).map((run) => ({ ...offer, effects: { run } })),
+    ...withEach(run, 'attemptsIfLost', [Number.NaN, '1', {}]).map((run) => ({ ...offer, effects: { run } })),
+    ...withEach(offer, 'labels', [undefined, null, {}, ['a'], new Set([5]), new Set(many)]),
+  ])
+})
+
+test('a malformed change of the metadata changes nothing', () => {
+  const change = { key: 'owner', before: null, after: '"ann"' }
+  const deep = `${'['.repeat(100_000)}${']'.repeat(100_000)}`
+  assertIgnored('$metadata', [
+    ...withEach(change, 'key', [undefined, null, 5, {}]),
+    ...withEach(change, 'before', [undefined, 5, {}, '"bob"']),
+    ...withEach(change, 'after', [undefined, 5, {}, '', 'ann', deep]),
+  ])
+})
+
+test('a change of the metadata is applied once, although a later command of its entry fails', () => {
+  const { replicated } = new Group()
+  const change = { key: 'owner', before: null, after: '"ann"' }
+  const body = commands(
+    [
+      ['$metadata', change],
+      ['$drain', null],
+    ],
+    { first: 3 },
+  )
+  const { outcomes } = replicated.apply(replicated.index + 1, body, process(1).incarnation)
+  assert.equal(outcomes[0], { number: 3, type: 'result', result: 'done' })
+})
+
+test('a malformed report about an effect changes nothing', () => {
+  const { token } = new Group().replicated.effects.get('performed') as Effect
+  const settlement = { key: 'performed', token, outcome: { status: 'timed-out' }, retryAfterMs: 1000 }
+  const notNull = nonsense.filter((value) => value !== null)
+  assertIgnored('$settle', [
+    ...withEach(settlement, 'key', nonsense),
+    ...withEach(settlement, 'outcome', [...notNull, { status: 'odd' }, { status: 'failed', error: {} }]),
+    ...withEach(settlement, 'retryAfterMs', notNull),
+  ])
+})
+
+test('a malformed report about a process, or order to drain, changes nothing', () => {
+  const report = { failureDetectionMs: 8_000, isStopping: false, stateBytesMax: null }
+  const times = nonsense.filter((value) => value !== 1e15)
+  assertIgnored('$report', [
+    ...withEach(report, 'failureDetectionMs', times),
+    ...withEach(report, 'isStopping', nonsense),
+    ...withEach(report, 'stateBytesMax', [undefined, -1, Number.NaN, '1', {}]),
+  ])
+  const order = { nodeid: 1, isDraining: true }
+  assertIgnored('$drain', [
+    ...withEach(order, 'nodeid', nonsense),
+    ...withEach(order, 'isDraining', nonsense),
+  ])
+})
+
+test('no report makes a lease last longer than an hour', () => {
+  const group = new Group()
+  group.submit('$report', { failureDetectionMs: 1e15, isStopping: false, stateBytesMax: null })
+  assert.is(group.replicated.effects.nodes.leaseMs, 3_600_000)
+})
+
+test('malformed times of a cron expression change nothing', () => {
+  const [timer] = new Group().replicated.cronSearches(1)
+  const found = { key: 'alarm', sequence: timer?.sequence, searchedMs: timer?.cron?.searchedMs, times: [] }
+  const times = nonsense.filter((value) => value !== 1e15).map((value) => [value])
+  const many = Array.from({ length: 1_000 }, (_, place) => 1e12 + place)
+  assertIgnored(
+    '$cron',
+    withEach(found, 'times', [null, 5, 'soon', ...times, [1e16], many]).map((each) => [each]),
+  )
+})
+
+test.run()

@@ -1,0 +1,241 @@
+// Timers with a TTL (R11.12).
+
+import { test } from 'uvu'
+import { equal, is, ok, throws } from 'uvu/assert'
+import type { EntryBody } from '../../model/entry.ts'
+import { choiceFrom } from '../../seeded-random.test-support.ts'
+import { defineMachine } from '../define/define-machine.ts'
+import { listTimers } from '../history/pending-work.ts'
+import { commands, incarnation, process, type Submitted, tick, view } from '../machine.test-support.ts'
+import type { Context, When } from '../run/context.ts'
+import { testRule } from '../test-rule.test-support.ts'
+import { ReplicatedState } from './replicated-state.ts'
+
+type State = { fired: [key: string, dueAt: number | null][] }
+
+const definition = {
+  name: 'leases',
+  initial: (): State => ({ fired: [] }),
+  limits: { timersPerEntryMax: 2 },
+  timers: {
+    fire(state: State, key: string, ctx: Context) {
+      state.fired.push([key, ctx.dueAt])
+    },
+  },
+  reducers: {
+    set: (_: State, [key, when]: [string, When], ctx: Context) => ctx.schedule(key, when, 'fire', key),
+    cancel: (_: State, key: string, ctx: Context) => ctx.cancel(key),
+  },
+}
+const previous = defineMachine({ ...definition, version: 1 })
+const machine = defineMachine({
+  ...definition,
+  version: 2,
+  previous,
+  migrate: (state) => ({ fired: [...state.fired] as State['fired'] }),
+})
+
+class Group {
+  replicated
+  nowMs = 0
+  ticks = 0
+  #next = 1
+
+  constructor(Replicated = ReplicatedState) {
+    this.replicated = new Replicated(machine)
+    this.install(1)
+  }
+
+  apply(body: EntryBody) {
+    return this.replicated.apply(this.replicated.index + 1, body, incarnation(1))
+  }
+
+  install(version: number): void {
+    this.apply(view({ participants: [process(1)], timeMs: this.nowMs, version }))
+  }
+
+  submit(...command: Submitted) {
+    const applied = this.apply(commands([command], { first: this.#next, timeMs: this.nowMs }))
+    this.#next += 1
+    return applied
+  }
+
+  set(key: string, when: When) {
+    return this.submit('set', [key, when])
+  }
+
+  /** Lets time pass in a healthy group. Each TICK comes `delayMs` after it is due, and after the previous entry. */
+  advance(ms: number, delayMs = 0): void {
+    const untilMs = this.nowMs + ms
+    for (;;) {
+      const atMs = Math.max(
+        this.replicated.nextTimerMs ?? Number.POSITIVE_INFINITY,
+        this.replicated.timeMs + delayMs,
+      )
+      if (atMs > untilMs) break
+      this.apply(tick(atMs))
+      this.ticks += 1
+    }
+    this.nowMs = untilMs
+  }
+
+  stall(ms: number): void {
+    this.nowMs += ms
+    this.apply(tick(this.nowMs))
+  }
+
+  restart(): void {
+    const [snapshot, digest] = [this.replicated.snapshot(), this.replicated.digest()]
+    this.replicated = new ReplicatedState(machine)
+    this.replicated.restore(snapshot)
+    is(this.replicated.digest(), digest)
+  }
+
+  expiry(key: string): number | undefined {
+    return this.replicated.timesOf(key)[0]
+  }
+}
+
+test('a lease expires after its TTL, with a pulse each second of its last half or its last 30 s', () => {
+  for (const [ttlMs, ticks] of [
+    [10_000, 6],
+    [3_600_000, 31],
+  ] as const) {
+    const group = new Group()
+    group.set('a', { ttlMs })
+    group.advance(2 * ttlMs)
+    equal(
+      [group.replicated.state.fired, group.ticks, group.replicated.nextTimerMs],
+      [[['a', ttlMs]], ticks, null],
+    )
+  }
+})
+
+test('a lease that is renewed in time causes no TICK, and neither does a distant one', () => {
+  const group = new Group()
+  group.set('distant', { ttlMs: 3_600_000 })
+  for (let count = 0; count < 100; count++) {
+    group.set('renewed', { ttlMs: 15_000 })
+    group.advance(5_000)
+  }
+  equal([group.ticks, group.expiry('distant')], [0, 3_600_000])
+})
+
+test('a renewal never shortens a lease, unless the lease is cancelled first', () => {
+  const group = new Group()
+  group.set('a', { ttlMs: 10_000 })
+  group.set('a', { ttlMs: 1_000 })
+  is(group.expiry('a'), 10_000)
+  group.submit('cancel', 'a')
+  is(group.replicated.nextTimerMs, null)
+  group.set('a', { ttlMs: 1_000 })
+  is(group.expiry('a'), 1_000)
+})
+
+test('an invalid TTL fails the command', () => {
+  for (const ttlMs of [-1, Number.NaN, Number.POSITIVE_INFINITY, null as never])
+    is(new Group().set('a', { ttlMs }).failures.length, 1)
+})
+
+test('a stall postpones leases, but no other timers', () => {
+  const group = new Group()
+  group.set('lease', { ttlMs: 5_000 })
+  group.set('missed', { afterMs: 5_000 })
+  group.set('later', { afterMs: 8_500 })
+  group.advance(3_500)
+  group.stall(4_500)
+  equal(
+    [...listTimers(group.replicated, '')].map(({ key, dueMs }) => `${key} ${dueMs}`),
+    ['later 8500', 'lease 9000'],
+  )
+  group.advance(2_000)
+  equal(group.replicated.state.fired, [
+    ['missed', 5_000],
+    ['later', 8_500],
+    ['lease', 9_000],
+  ])
+})
+
+test('snapshots and migrations keep the stalls, and the entry of a migration can end one', () => {
+  const group = new Group()
+  group.set('a', { ttlMs: 5_000 })
+  group.stall(8_000)
+  group.restart()
+  is(group.expiry('a'), 11_000)
+  group.nowMs += 10_000
+  group.install(2)
+  is(group.expiry('a'), 21_000)
+})
+
+test('an entry that throws postpones nothing', () => {
+  const group = new Group()
+  group.set('a', { ttlMs: 5_000 })
+  const digest = group.replicated.digest()
+  group.nowMs = 8_000
+  throws(() => group.submit('unknown'))
+  equal([group.expiry('a'), group.replicated.digest()], [5_000, digest])
+})
+
+test('neither slow commits nor a backlog of due leases count as a stall', () => {
+  const group = new Group()
+  for (let key = 0; key < 20; key++) group.set(`${key}`, { ttlMs: 4_100 })
+  group.set('last', { ttlMs: 20_100 })
+  group.advance(21_000, 900)
+  equal([group.replicated.state.fired.length, group.replicated.state.fired.at(-1)], [21, ['last', 20_100]])
+})
+
+testRule(
+  test,
+  'an abandoned lease expires however slow the commits are',
+  'slow-commits-stop-leases',
+  (Replicated) => {
+    for (const commitMs of [1_499, 1_500, 1_600, 5_000, 60_000]) {
+      const group = new Group(Replicated)
+      group.set('a', { ttlMs: 10_000 })
+      group.advance(10_000 + 12 * commitMs, commitMs)
+      is(group.replicated.state.fired.length, 1, `commits of ${commitMs} ms`)
+    }
+  },
+)
+
+testRule(test, 'epochs that commit nothing do not use up a lease', 'views-use-up-leases', (Replicated) => {
+  const group = new Group(Replicated)
+  group.set('a', { ttlMs: 10_000 })
+  for (group.nowMs = 3_000; group.nowMs < 100_000; group.nowMs += 3_000) group.install(1)
+  equal(group.replicated.state.fired, [])
+})
+
+test('with random stalls, a lease lasts for its TTL at least, and at most for the stalls longer', () => {
+  for (let seed = 0; seed < 50; seed++) {
+    const [choose, group] = [choiceFrom(seed), new Group()]
+    const bounds = new Map<string, { min: number; max: number }>()
+    for (let step = 0; step < 60; step++) {
+      const [key, ms, kind] = [`${choose(5)}`, choose(8_000), choose(5)]
+      if (kind === 0) {
+        // Up to one pulse before the stall counts as a part of it.
+        for (const each of bounds.values()) each.max += ms + 1_000
+        group.stall(ms)
+        group.advance(0)
+      } else if (kind === 1) group.restart()
+      else if (kind === 2) group.advance(ms)
+      else {
+        group.set(key, { ttlMs: ms + 1 })
+        const { min = 0, max = 0 } = bounds.get(key) ?? {}
+        bounds.set(key, {
+          min: Math.max(min, group.nowMs + ms + 1),
+          max: Math.max(max, group.nowMs + ms + 1),
+        })
+      }
+      for (const [each, { min, max }] of bounds) {
+        const expiry = group.expiry(each)
+        if (expiry === undefined) bounds.delete(each)
+        ok(
+          expiry === undefined ? min <= group.nowMs : min <= expiry && expiry <= max,
+          `seed ${seed}, step ${step}`,
+        )
+      }
+    }
+  }
+})
+
+test.run()

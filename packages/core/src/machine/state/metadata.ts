@@ -1,0 +1,53 @@
+// Small records that the group keeps for the application that hosts the machine, such as the identities of its clients
+// (R10.10). The group compares and stores them as text, so they need no reducer and have no version.
+
+import { Journal } from '../data/journal.ts'
+
+/** Maximum number of characters of all keys and values. Each digest of the state reads all of them. */
+export const metadataLengthMax: number = 4 * 1024 * 1024
+
+/** Key of the record that exists while the group's upgrades are held (R5.49). */
+export const upgradeHoldKey = '$upgrade-hold'
+
+/** Returns the key of the record that exists once somebody has set a setting, `NAME` or `PART.NAME`. */
+export const settingRecordKey = (name: string): string => `setting/${name}`
+
+/** The input of `$metadata`. The values are JSON, and `null` stands for a record that does not exist. */
+export interface MetadataChange {
+  readonly key: string
+  readonly before: string | null
+  readonly after: string | null
+}
+
+/** The result of `$metadata`. `conflict` means that the record does not have the value `before`. */
+export type MetadataOutcome = 'done' | 'conflict' | 'full'
+
+export class MetadataRecords {
+  readonly journal: Journal = new Journal()
+  #encoded: ReadonlyMap<string, string>
+
+  constructor(encoded: ReadonlyMap<string, string> = new Map()) {
+    this.#encoded = encoded
+  }
+
+  /** The values as JSON. Each change replaces the map. */
+  get encoded(): ReadonlyMap<string, string> {
+    return this.#encoded
+  }
+
+  change({ key, before, after }: MetadataChange): MetadataOutcome {
+    const old = this.#encoded
+    if ((old.get(key) ?? null) !== before) return 'conflict'
+    const encoded = new Map(old)
+    if (after === null) encoded.delete(key)
+    else encoded.set(key, after)
+    let length = 0
+    for (const [each, text] of encoded) length += each.length + text.length
+    if (length > metadataLengthMax) return 'full'
+    this.#encoded = encoded
+    this.journal.note(() => {
+      this.#encoded = old
+    })
+    return 'done'
+  }
+}

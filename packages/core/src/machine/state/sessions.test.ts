@@ -1,0 +1,274 @@
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import type { Departed, Process } from '../../model/identity.ts'
+import { choiceFrom } from '../../seeded-random.test-support.ts'
+import { defaultMachineLimits } from '../define/define-machine.ts'
+import { Ledger } from '../ledger.test-support.ts'
+import { commands, process, type ViewParts, view } from '../machine.test-support.ts'
+import { type GroupMember, membershipChange, Session, SessionTable } from './sessions.ts'
+
+function newSession(): Session {
+  return new Session(process(1), 1)
+}
+
+const many = 1000
+
+// A command is open until the process that submitted it has received the result. `lowest` is the lowest open number.
+
+test('a session applies commands in the order of their numbers, without a gap', () => {
+  const opened = newSession()
+  assert.equal(opened.due({ first: 1, count: 3, lowest: 1 }, many), { from: 1, to: 4 })
+  opened.add(['a', 'b', 'c'])
+  assert.equal(opened.due({ first: 2, count: 4, lowest: 1 }, many), { from: 4, to: 6 })
+  assert.equal(opened.due({ first: 1, count: 3, lowest: 1 }, many), { from: 4, to: 4 })
+  assert.equal(opened.due({ first: 5, count: 3, lowest: 1 }, many), { from: 4, to: 4 })
+})
+
+test('a session does not wait for commands below the lowest open number', () => {
+  const opened = newSession()
+  assert.equal(opened.due({ first: 7, count: 2, lowest: 7 }, many), { from: 7, to: 9 })
+  assert.equal(opened.due({ first: 7, count: 2, lowest: 6 }, many), { from: 6, to: 6 })
+})
+
+test('a session does not apply more open commands than the limit allows', () => {
+  assert.equal(newSession().due({ first: 1, count: 20, lowest: 1 }, 10), { from: 1, to: 11 })
+})
+
+test('a session keeps answers until they are confirmed, and an old message confirms nothing', () => {
+  const opened = newSession()
+  opened.add(['a', 'b', 'c'])
+  opened.confirm(3)
+  opened.confirm(2)
+  assert.equal(
+    [1, 2, 3, 4].map((number) => opened.statusOf(number)),
+    ['ignored', 'ignored', 'completed', 'passed-over'],
+  )
+  assert.is(opened.respond(3), 'c')
+  opened.confirm(9)
+  assert.is(opened.next, 9)
+  assert.equal(opened.responses, [])
+})
+
+/** A naive session, which decides about one command at a time (R10.5). */
+class NaiveSession {
+  lowest = 1
+  readonly applied = new Set<number>()
+
+  propose(first: number, count: number, lowest: number): number[] {
+    this.lowest = Math.max(this.lowest, lowest)
+    const ran: number[] = []
+    for (let number = first; number < first + count; number++) {
+      const isRepeat = this.applied.has(number) || number < this.lowest
+      if (!isRepeat && this.#allLowerAreApplied(number)) {
+        this.applied.add(number)
+        ran.push(number)
+      }
+    }
+    return ran
+  }
+
+  #allLowerAreApplied(number: number): boolean {
+    for (let lower = this.lowest; lower < number; lower++) if (!this.applied.has(lower)) return false
+    return true
+  }
+}
+
+test('a session and a naive model apply the same commands of random proposals', () => {
+  const choose = choiceFrom(11)
+  for (let run = 0; run < 2000; run++) {
+    const [ours, naive] = [newSession(), new NaiveSession()]
+    for (let step = 0; step < 12; step++) {
+      const [first, count, lowest] = [1 + choose(20), 1 + choose(6), 1 + choose(8)]
+      const { from, to } = ours.due({ first, count, lowest }, many)
+      ours.confirm(lowest)
+      ours.add(Array.from({ length: to - from }, (_, place) => from + place))
+      assert.equal(
+        naive.propose(first, count, lowest),
+        Array.from({ length: to - from }, (_, place) => from + place),
+      )
+      for (let number = ours.lowest; number < ours.next; number++) assert.is(ours.respond(number), number)
+    }
+  }
+})
+
+const [one, two, three] = [process(1), process(2), process(3)]
+const limits = { ...defaultMachineLimits, sessionTimeoutMs: 100 }
+
+interface TableFixture {
+  readonly table: SessionTable
+  see(index: number, parts: ViewParts): void
+  sessions(): string[]
+}
+
+function newTable(sessionsMax = 10): TableFixture {
+  const table = new SessionTable()
+  return {
+    table,
+    see: (index, parts) => table.applyView(index, view(parts), parts.timeMs ?? 0, { ...limits, sessionsMax }),
+    sessions: () => table.all().map(({ process, index }) => `${process.incarnation} since ${index}`),
+  }
+}
+
+test('a session opens for each participant that has none', () => {
+  const { see, sessions } = newTable()
+  see(1, { participants: [one, two] })
+  see(5, { participants: [one, three], bystanders: [two] })
+  assert.equal(sessions(), ['1 since 1', '2 since 1', '3 since 5'])
+})
+
+test('a session ends when the view contains its node, but not its process', () => {
+  const { see, sessions } = newTable()
+  see(1, { participants: [one, two] })
+  see(2, { participants: [one], bystanders: [process(2, 9)] })
+  assert.equal(sessions(), ['1 since 1'])
+})
+
+test('a session ends when its process has another incarnation, but not when the incarnation is unknown', () => {
+  const { see, sessions, table } = newTable()
+  see(1, { participants: [one, two] })
+  const withoutTwo = view({ participants: [one] })
+  const unknown = { nodeid: two.nodeid, pid: two.pid, incarnation: 0 as const }
+  table.applyView(2, { ...withoutTwo, members: [...withoutTwo.members, unknown] }, 0, limits)
+  assert.equal(sessions(), ['1 since 1', '2 since 1'])
+  see(3, { participants: [one, { ...two, incarnation: three.incarnation }] })
+  assert.equal(sessions(), ['1 since 1', '3 since 3'])
+})
+
+test('a session survives an absence up to the session timeout', () => {
+  const { see, sessions } = newTable()
+  see(1, { participants: [one, two], timeMs: 0 })
+  see(2, { participants: [one], timeMs: 50 })
+  see(3, { participants: [one, two], timeMs: 150 })
+  see(4, { participants: [one], timeMs: 1000 })
+  see(5, { participants: [one], timeMs: 1100 })
+  assert.equal(sessions(), ['1 since 1', '2 since 1'])
+})
+
+test('a session ends after an absence longer than the timeout, and a new one opens in the same entry', () => {
+  const { see, sessions } = newTable()
+  see(1, { participants: [one, two], timeMs: 0 })
+  see(2, { participants: [one], timeMs: 50 })
+  see(3, { participants: [one, two], timeMs: 151 })
+  assert.equal(sessions(), ['1 since 1', '2 since 3'])
+})
+
+test('beyond the limit, the processes that have been absent longest lose their sessions', () => {
+  const { see, sessions } = newTable(2)
+  see(1, { participants: [one, two], timeMs: 0 })
+  see(2, { participants: [two], timeMs: 1 })
+  see(3, { participants: [three], timeMs: 2 })
+  assert.equal(sessions(), ['2 since 1', '3 since 3'])
+})
+
+const learner = process(3, 3, 'learner')
+
+test('the role of a member follows the voters, also if the member does not participate', () => {
+  const members = [one, process(2, 2, 'standby'), learner]
+  const voters = { nodeids: [2, 3], policy: 'majority' } as const
+  const after = { ...view({ participants: members.slice(1), bystanders: [one] }), voters }
+  const roles = membershipChange(members.map(member), after).members.map(({ role }) => role)
+  assert.equal(roles, ['standby', 'voter', 'learner'])
+})
+
+function member({ nodeid, pid, incarnation, role }: GroupMember): GroupMember {
+  return { nodeid, pid, incarnation, role }
+}
+
+const before = [one, two].map(member)
+
+test('new participants are reported as joined, and missing members as left, sorted by node', () => {
+  const change = membershipChange(before, view({ participants: [learner, process(2, 7), one] }))
+  assert.equal(change, {
+    joined: [process(2, 7), learner].map(member),
+    left: [{ ...member(two), reason: 'process-died' }],
+    members: [one, process(2, 7), learner].map(member),
+  })
+})
+
+test('a member that misses a round stays, and a process that never took part is not a member', () => {
+  const change = membershipChange(before, view({ participants: [one], bystanders: [two, learner] }))
+  assert.equal(change, { joined: [], left: [], members: before })
+})
+
+test('a process that has restarted since the last view is reported as left and as joined', () => {
+  const again = { ...two, incarnation: learner.incarnation }
+  const change = membershipChange(before, view({ participants: [one, again] }))
+  const left = [{ ...member(two), reason: 'process-died' }]
+  assert.equal([change.left, change.joined], [left, [member(again)]])
+})
+
+test('a member leaves with the reason in the VIEW entry, or with node-lost if the entry has none', () => {
+  const reasonWith = (left: readonly Departed<Process>[]) =>
+    membershipChange(before, view({ participants: [one], left })).left.map(({ reason }) => reason)
+  assert.equal(reasonWith([{ ...two, reason: 'left' }]), ['left'])
+  assert.equal(reasonWith([{ ...two, incarnation: learner.incarnation, reason: 'left' }]), ['node-lost'])
+  assert.equal(reasonWith([]), ['node-lost'])
+})
+
+test('a repeated command is applied once and gets its first answer again', () => {
+  const ledger = new Ledger()
+  const body = commands([
+    ['add', 5],
+    ['spoil', { code: 'no', by: 1 }],
+  ])
+  const first = ledger.apply(body).outcomes
+  ledger.submit(['add', 100])
+  assert.equal(ledger.apply(body).outcomes, first)
+  assert.is(ledger.total, 5)
+})
+
+test('commands after a gap are passed over, and commands below the lowest open number are ignored', () => {
+  const ledger = new Ledger()
+  const gap = ledger.apply(commands([['add', 1]], { first: 2 })).outcomes
+  assert.equal(gap, [{ type: 'passed-over', number: 2 }])
+  ledger.apply(
+    commands([
+      ['add', 1],
+      ['add', 1],
+    ]),
+  )
+  const below = ledger.apply(
+    commands(
+      [
+        ['add', 1],
+        ['add', 1],
+        ['add', 1],
+      ],
+      { lowest: 2 },
+    ),
+  ).outcomes
+  assert.equal(
+    below.map(({ type }) => type),
+    ['ignored', 'result', 'result'],
+  )
+  assert.is(ledger.total, 3)
+})
+
+test('commands of an unknown session are never applied', () => {
+  const ledger = new Ledger()
+  for (const parts of [{ session: 7 }, { origin: 9 }]) ledger.apply(commands([['add', 1]], parts))
+  assert.equal(ledger.apply(commands([['add', 1]], { session: 7 })).outcomes, [
+    { type: 'expired', number: 1 },
+  ])
+  assert.is(ledger.total, 0)
+})
+
+test('a replica gets only the outcomes of its own commands', () => {
+  const ledger = new Ledger()
+  assert.equal(ledger.apply(commands([['add', 1]], { origin: 2 })).outcomes, [])
+  assert.is(ledger.total, 1)
+})
+
+test('a caller that changes its result does not change the replicated state', () => {
+  const ledger = new Ledger()
+  const input = { bytes: new Uint8Array([1]) }
+  const [outcome] = ledger.apply(commands([['echo', input]])).outcomes
+  assert.ok(outcome?.type === 'result')
+  const result = outcome.result as typeof input
+  assert.equal(result, input)
+  const digest = ledger.replicated.digest()
+  result.bytes[0] = 9
+  assert.is(ledger.replicated.digest(), digest)
+})
+
+test.run()

@@ -1,0 +1,282 @@
+// The work that a user causes later stays within the users' share (R10.11).
+
+import { test } from 'uvu'
+import { equal, is, ok } from 'uvu/assert'
+import type { EntryBody } from '../../model/entry.ts'
+import { searchCron } from '../cron/cron.ts'
+import { defineMachine } from '../define/define-machine.ts'
+import {
+  commands,
+  incarnation,
+  process,
+  type Submitted,
+  throwFailure,
+  tick,
+  view,
+} from '../machine.test-support.ts'
+import type { Context, When } from '../run/context.ts'
+import { Table } from '../tables/table.ts'
+import { testRule } from '../test-rule.test-support.ts'
+import { ReplicatedState } from './replicated-state.ts'
+
+const whens = {
+  after: { afterMs: 1_000 },
+  at: { at: 2_000 },
+  // Due only once within a test.
+  cron: { cron: '30 0 0 * * *' },
+  lease: { ttlMs: 1_000 },
+} satisfies Record<string, When>
+
+type State = { rows: Table<string> }
+const text = 'x'.repeat(20_000)
+
+/** The ways to use room. The share has room for fewer than 20 of each. */
+const loads = {
+  rows: (state, key) => state.rows.set(key, text),
+  effects: (_, key, ctx) => ctx.start(key, 'hold'),
+  'large timers': (_, key, ctx) => ctx.schedule(key, { afterMs: 1e9 }, 'hold', text),
+  timers(_, key, ctx) {
+    for (let count = 0; count < 10; count++) ctx.schedule(`${key} ${count}`, { afterMs: 1e9 }, 'hold')
+  },
+} satisfies Record<string, (state: State, key: string, ctx: Context) => unknown>
+
+/** A chain of timers and effects. Its last function adds the load, and emits its `dueAt`. */
+interface Plan {
+  readonly chain: readonly (keyof typeof whens | 'done')[]
+  readonly load?: keyof typeof loads
+}
+
+let calls = 0
+
+function follow(state: State, plan: Plan, ctx: Context): void {
+  calls += 1
+  const [link, ...chain] = plan.chain
+  const key = ctx.id()
+  if (link === undefined) {
+    ctx.emit(ctx.dueAt)
+    if (plan.load !== undefined) loads[plan.load](state, `load ${key}`, ctx)
+  } else if (link === 'done') {
+    ctx.start(key, 'follow', { ...plan, chain })
+    ctx.stop(key)
+  } else ctx.schedule(key, whens[link], 'follow', { ...plan, chain })
+}
+
+const define = (timersMax: number) => ({
+  name: 'chains',
+  initial: (): State => ({ rows: new Table<string>() }),
+  limits: { timersMax, effectsMax: 20 },
+  timers: {
+    follow,
+    hold() {},
+    reject: (_: State, __: unknown, ctx: Context) => ctx.rejection('no'),
+  },
+  effects: {
+    hold: { done() {} },
+    follow: { done: (state: State, plan: Plan, _: unknown, ctx: Context) => follow(state, plan, ctx) },
+  },
+  reducers: {
+    follow,
+    schedule: (_: State, name: string, ctx: Context) => ctx.schedule('named', { afterMs: 5_000 }, name),
+    free(state: State, keys: string[], ctx: Context) {
+      state.rows.clear()
+      for (const key of keys) {
+        ctx.cancel(key)
+        ctx.stop(key)
+      }
+    },
+  },
+})
+
+class Group {
+  readonly replicated: ReplicatedState
+  readonly finished: unknown[] = []
+  #next = 1
+
+  constructor({ State = ReplicatedState, timersMax = 200, stateBytesMax = 400_000 } = {}) {
+    const previous = defineMachine({ ...define(timersMax), version: 1 })
+    const machine = defineMachine({
+      ...define(timersMax),
+      version: 2,
+      previous,
+      migrate(old, ctx: Context) {
+        ctx.schedule('named', whens.after, 'follow', { chain: [], load: 'effects' })
+        return old
+      },
+    })
+    this.replicated = new State(machine)
+    this.apply(view({ participants: [process(1)] }))
+    this.limitMemory(stateBytesMax)
+  }
+
+  get postponed(): number {
+    return this.replicated.timers.postponedCount
+  }
+
+  apply(body: EntryBody) {
+    const applied = throwFailure(this.replicated.apply(this.replicated.index + 1, body, incarnation(1)))
+    this.finished.push(...applied.events)
+    return applied
+  }
+
+  send(command: Submitted, name = 'root'): void {
+    const first = this.#next++
+    const parts = { first, lowest: first, timeMs: this.replicated.timeMs }
+    const [outcome] = this.apply(commands([['$as', [{ name, role: 'client' }, ...command]]], parts)).outcomes
+    is(outcome?.type, 'result')
+  }
+
+  limitMemory(stateBytesMax: number): void {
+    this.send(['$report', { failureDetectionMs: 0, isStopping: false, stateBytesMax }])
+  }
+
+  start(name: string, plan: Plan, count = 1): void {
+    for (let left = count; left > 0; left--) this.send(['follow', plan], name)
+  }
+
+  /** Starts as many effects as users may have. */
+  fillEffects(): void {
+    this.start('user:bob', { chain: [], load: 'effects' }, 16)
+    this.finished.length = 0
+  }
+
+  free(): void {
+    const { timers, effects } = this.replicated
+    const keys = [...timers.all(), ...effects.all()].map(({ key }) => key)
+    this.send(['free', keys.filter((key) => key.startsWith('load'))])
+  }
+
+  /** Restores a snapshot, and then applies the entries that a group would. Returns the number of TICKs. */
+  pass(ms: number): number {
+    const { replicated } = this
+    const describe = () => [replicated.digest(), replicated.nextTimerMs, replicated.memory]
+    const before = describe()
+    // A copy with a seeded fault cannot encode the tables of the original.
+    if (replicated instanceof ReplicatedState) replicated.restore(replicated.snapshot())
+    equal(describe(), before)
+    const endMs = replicated.timeMs + ms
+    for (let ticks = 0; ; ticks++) {
+      ok(ticks < 1_000, 'the timers spin')
+      const found = replicated.cronSearches(100).map(searchCron)
+      if (found.length > 0) this.send(['$cron', found])
+      const { nextTimerMs } = replicated
+      if (nextTimerMs === null || nextTimerMs > endMs) return ticks
+      this.apply(tick(nextTimerMs))
+    }
+  }
+}
+
+const chains: readonly Plan['chain'][] = [
+  ['after'],
+  ['at'],
+  ['cron'],
+  ['lease', 'after'],
+  ['after', 'at', 'done', 'after'],
+]
+
+testRule(
+  test,
+  "a user's timers leave room for others, and each runs once when there is room",
+  'timers-escape-share',
+  (State) => {
+    for (const load of Object.keys(loads) as (keyof typeof loads)[])
+      for (const chain of chains) {
+        const group = new Group({ State })
+        const what = `${load} through ${chain}`
+        group.start('user:ann', { chain, load }, 24)
+        group.pass(chain.includes('cron') ? 30_000 : 5_000)
+        ok(group.finished.length < 20, what)
+        is(group.finished.length + group.postponed, 24, what)
+        group.start('root', { chain: [], load })
+        group.free()
+        group.pass(3_000)
+        equal([group.finished.length, group.postponed], [25, 0], what)
+      }
+  },
+)
+
+test("expiries of leases, done, and the timers of other callers do not wait for the users' share", () => {
+  const group = new Group()
+  group.start('user:ann', { chain: ['lease'], load: 'effects' })
+  group.start('user:ann', { chain: ['lease', 'done'], load: 'effects' })
+  group.start('root', { chain: ['after'], load: 'effects' })
+  group.fillEffects()
+  group.limitMemory(1)
+  group.pass(1_000)
+  is(group.finished.length, 3)
+})
+
+test('a timer that only replaces itself keeps running while the share is exceeded', () => {
+  const group = new Group({ timersMax: 11 })
+  group.start('user:ann', { chain: ['after', 'after', 'after'] })
+  group.start('root', { chain: [], load: 'timers' })
+  group.limitMemory(1)
+  group.pass(3_000)
+  equal(group.finished, [null, 4_000])
+})
+
+testRule(
+  test,
+  'postponed timers cost 100 calls per second, and delay no other timer',
+  'postponed-timers-spin',
+  (State) => {
+    const group = new Group({ State, timersMax: 1_000, stateBytesMax: 1e9 })
+    group.fillEffects()
+    group.start('user:ann', { chain: ['after'], load: 'effects' }, 250)
+    group.pass(1_000)
+    calls = 0
+    equal([group.pass(3_000), calls], [3, 300])
+    group.start('user:bob', { chain: ['after'] })
+    group.pass(1_000)
+    equal(group.finished, [6_000])
+  },
+)
+
+test('postponed timers take turns, keep their due time, and can be cancelled', () => {
+  const group = new Group({ timersMax: 1_000, stateBytesMax: 1e9 })
+  group.fillEffects()
+  group.start('user:ann', { chain: ['after'], load: 'effects' }, 150)
+  group.start('user:bob', { chain: ['after'], load: 'rows' })
+  group.limitMemory(1)
+  group.pass(1_000)
+  group.limitMemory(1e9)
+  group.pass(2_000)
+  equal([group.finished, group.postponed], [[2_000], 150])
+  group.send(['free', [...group.replicated.timers.inOrder(0)].map(({ key }) => key)])
+  is(group.replicated.nextTimerMs, null)
+})
+
+test('a postponed cron timer runs once for its time, even if the clocks are set back', () => {
+  for (const steps of [[-900, -1_800], [-10_000]]) {
+    const group = new Group()
+    group.fillEffects()
+    group.start('user:ann', { chain: ['cron'], load: 'effects' })
+    group.pass(29_000)
+    for (const aheadMs of steps)
+      group.apply(view({ participants: [process(1)], clocks: [{ nodeid: 1, aheadMs }] }))
+    is(group.replicated.timeOfDayOffsetMs, steps.at(-1))
+    group.free()
+    group.pass(20_000)
+    equal(group.finished, [30_000])
+  }
+})
+
+test("a user's timer stays a user's in a migration, even if that replaces it", () => {
+  const group = new Group()
+  group.fillEffects()
+  group.start('user:ann', { chain: ['after'], load: 'effects' })
+  group.send(['schedule', 'hold'], 'user:ann')
+  group.pass(1_000)
+  group.apply(view({ participants: [process(1)], version: 2 }))
+  group.pass(2_000)
+  equal([group.finished, group.postponed], [[], 2])
+})
+
+test("a user's timer that rejects for another reason fails, and is not postponed", () => {
+  const group = new Group()
+  group.send(['schedule', 'reject'], 'user:ann')
+  const { replicated } = group
+  const { failures } = replicated.apply(replicated.index + 1, tick(6_000), incarnation(1))
+  equal([failures.length, replicated.timers.size], [1, 0])
+})
+
+test.run()

@@ -1,0 +1,82 @@
+// `replica.settingsSections`: the settings of whichever version the group runs, for code that knows no particular machine.
+
+import { inspect } from 'node:util'
+import { partsOf } from '../../machine/define/combine.ts'
+import type { Machine } from '../../machine/define/define-machine.ts'
+import type { SettingsSchema, SettingValues } from '../../machine/define/settings/schema.ts'
+import { findSettings, type ResetSetting, settingsCommand } from '../../machine/define/settings/settings.ts'
+import { findVersion, listVersions } from '../../machine/define/versions.ts'
+import { MachineView } from '../../machine/history/machine-view.ts'
+import type { ReplicaRuntime } from '../runtime.ts'
+import type { CallOptions } from './call-options.ts'
+
+/** The settings of a machine, or of one of its parts. `schema` and `values` follow the version that the group runs. */
+export interface SettingsSection {
+  /** Starts the full names of the settings: empty, or the name of the part with a dot. */
+  readonly prefix: string
+  /** The names that any version in this build has, without the prefix. */
+  readonly names: readonly string[]
+  /** Those of `names` that only earlier versions than the group's have. */
+  readonly removedNames: readonly string[]
+  /** `null` while the group runs a version without these settings. */
+  readonly schema: SettingsSchema | null
+  /** The values as this replica has applied them. Each change replaces the object. */
+  readonly values: SettingValues
+  /**
+   * Changes these values atomically, and keeps all others.
+   *
+   * @throws {Rejection} `invalid-settings`, or a rejection of `onSettings`
+   * @throws {QuorateError} as `submit`; `VersionTooNew` if the group switches meanwhile
+   */
+  change(changes: SettingValues, call: Pick<CallOptions, 'deadlineMs'>): Promise<unknown>
+}
+
+/** The group has switched to a version that does not accept the value of a setting. The setting now has its default. */
+export interface SettingReset extends ResetSetting {
+  readonly notice: 'setting-reset'
+  readonly text: string
+}
+
+export function describeReset(reset: ResetSetting): SettingReset {
+  const { name, before, value, reason } = reset
+  const text = `The setting ${name} has returned to its default ${inspect(value)}, because the new version rejects ${inspect(before)}: ${reason}. Set another value if the default does not fit`
+  return { notice: 'setting-reset', ...reset, text }
+}
+
+const noValues: SettingValues = Object.freeze({})
+
+export function listSettingsSections(runtime: ReplicaRuntime): SettingsSection[] {
+  const { machine } = runtime.options
+  const parts = machine.functions.hasParts ? Object.keys(partsOf(machine)) : [null]
+  return parts.map((part) => createSection(runtime, part)).filter(({ names }) => names.length > 0)
+}
+
+function createSection(runtime: ReplicaRuntime, part: string | null): SettingsSection {
+  const { machine: latest } = runtime.options
+  const findOwn = (whole: Machine): Machine | undefined => (part === null ? whole : partsOf(whole)[part])
+  const findRunning = () => findOwn(findVersion(latest, runtime.version))
+  const listNames = (fromVersion: number): Set<string> => {
+    const versions = listVersions(latest).filter(({ version }) => version >= fromVersion)
+    return new Set(versions.flatMap((whole) => [...(findOwn(whole)?.settings?.fields.keys() ?? [])]))
+  }
+  return {
+    prefix: part === null ? '' : `${part}.`,
+    names: [...listNames(0)],
+    get removedNames() {
+      const remaining = listNames(runtime.version)
+      return this.names.filter((name) => !remaining.has(name))
+    },
+    get schema() {
+      return findRunning()?.settings ?? null
+    },
+    get values() {
+      if (this.schema === null) return noValues
+      const { state } = runtime.loop.replicated
+      return findSettings(part === null ? state : Reflect.get(state as object, part)) as SettingValues
+    },
+    change(changes, call) {
+      const view = new MachineView(latest, findRunning() ?? findOwn(latest), part)
+      return runtime.submit(view, settingsCommand, changes, call)
+    },
+  }
+}

@@ -1,0 +1,248 @@
+// Bursts of costly work (R7.8). The machine's functions advance a fake stopwatch, so no test depends on the host's speed.
+
+import { mock } from 'node:test'
+import { setImmediate as turn } from 'node:timers/promises'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { waitUntil } from '../../../../../test/support/wait-until.ts'
+import { assertNoticed } from '../../../seeded-faults/assert-noticed.ts'
+import { importFaulty } from '../../../seeded-faults/faulty-copy.ts'
+import { MemoryNetwork } from '../../in-process/memory-network.ts'
+import { MemoryDisk } from '../../in-process/memory-storage.ts'
+import { defineMachine } from '../../machine/define/define-machine.ts'
+import { HashedMap } from '../../machine/state/hashed-map.ts'
+import { Table } from '../../machine/tables/table.ts'
+import { EntryHash } from '../../machine/tables/table-tree.ts'
+import { failureOf } from '../cluster.test-support.ts'
+import { systemClock } from '../open/clock.ts'
+import { openReplica } from '../open/open-replica.ts'
+import type { ReplicaOptions } from '../open/options.ts'
+import type { Replica } from '../replica.ts'
+
+let workMs = 0
+const clock = { ...systemClock, stopwatchMs: () => workMs }
+const count = 200
+
+const initial = () => ({ done: 0, rows: new Table<number>() })
+
+function work(state: ReturnType<typeof initial>, costMs: number): number {
+  workMs += costMs
+  state.rows.set(`${state.done}`, costMs)
+  return ++state.done
+}
+
+const machine = defineMachine({
+  name: 'costly',
+  version: 1,
+  initial,
+  timers: { fire: work },
+  effects: { job: { done: (state, costMs: number) => void work(state, costMs) } },
+  reducers: {
+    work(state, costMs: number, ctx) {
+      ctx.schedule(`later ${state.done}`, { afterMs: 1e9 }, 'fire', 0)
+      ctx.start(`waiting ${state.done}`, 'job', 0)
+      return work(state, costMs)
+    },
+    reject(state, costMs: number, ctx) {
+      work(state, costMs)
+      throw ctx.rejection('no')
+    },
+    schedule(_, costMs: number, ctx) {
+      for (let key = 0; key < count; key++) ctx.schedule(`${key}`, { afterMs: 0 }, 'fire', costMs)
+    },
+    stopEffects(_, costMs: number, ctx) {
+      for (let key = 0; key < count; key++) {
+        ctx.start(`${key}`, 'job', costMs)
+        ctx.stop(`${key}`)
+      }
+    },
+  },
+})
+
+type Costly = Replica<typeof machine>
+
+async function open(options: Partial<ReplicaOptions<typeof machine>> = {}, opener = openReplica) {
+  const transport = new MemoryNetwork({ nodes: [1] }).node(1)
+  const timeouts = { noQuorumMs: 120_000 }
+  const replica = await opener({
+    machine,
+    group: 'costly',
+    transport,
+    voters: [1],
+    clock,
+    timeouts,
+    ...options,
+  })
+  await replica.ready()
+  return replica
+}
+
+const times = <T>(call: () => T): T[] => Array.from({ length: count }, call)
+const burst = (replica: Costly) => Promise.all(times(() => replica.submit.work(25)))
+
+/** Checks that `act` never blocks the event loop for long. Calls `look` in each turn. */
+async function responsive<T>(act: () => Promise<T>, look = (): void => {}): Promise<T> {
+  const startMs = workMs
+  let isDone = false
+  const acting = act().finally(() => {
+    isDone = true
+  })
+  let longestMs = 0
+  for (let lastMs = startMs; !isDone; lastMs = workMs) {
+    await turn()
+    longestMs = Math.max(longestMs, workMs - lastMs)
+    look()
+  }
+  assert.ok(workMs - startMs >= count * 25, 'the work was done')
+  assert.ok(longestMs <= 300, `one turn took ${longestMs} ms`)
+  return acting
+}
+
+test('onApplied gets the time of its own reducer, and nothing for a copy', async () => {
+  await using replica = await open()
+  const costsMs: number[] = []
+  const submit = (key: string) =>
+    replica.with({ idempotency: { client: 'ann', key }, onApplied: (ms) => costsMs.push(ms) }).submit
+  await Promise.allSettled([
+    submit('a').work(7),
+    submit('a').work(7),
+    submit('b').reject(3),
+    submit('c').work(300),
+  ])
+  assert.equal(costsMs, [7, 3, 300])
+})
+
+const bursts: Record<string, (replica: Costly) => Promise<unknown>> = {
+  'commands in one entry': burst,
+  'commands in many entries'(replica) {
+    replica.tune({ limits: { batchCommandsMax: 1, proposalsInFlightMax: count } })
+    return burst(replica)
+  },
+  'rejections, which repeat the commands before them': (replica) =>
+    Promise.allSettled([burst(replica), ...times(() => replica.submit.reject(25))]),
+  timers: (replica) => replica.submit.schedule(25),
+  'ended effects': (replica) => replica.submit.stopEffects(25),
+}
+
+for (const [name, start] of Object.entries(bursts))
+  test(`the event loop turns, and readers see whole entries, during a burst of ${name}`, async () => {
+    const network = new MemoryNetwork({ nodes: [1, 2] })
+    const disk = new MemoryDisk()
+    await using replica = await open({ transport: network.node(1), storage: disk.open() })
+    const seen = new Map<number, unknown>()
+    const look = (): void => {
+      const { state, status } = replica
+      const pending = [...replica.timers(), ...replica.effects()].length
+      const view = [state.done, state.rows.size, pending, replica.inspect(0).digest]
+      assert.equal(view, seen.get(status.applied) ?? view)
+      seen.set(status.applied, view)
+    }
+    look()
+    const finished = waitUntil(() => replica.state.done === count, 'the end of the burst')
+    await responsive(() => Promise.all([start(replica), finished]), look)
+
+    await using joiner = await responsive(() => open({ transport: network.node(2), role: 'learner' }))
+    assert.is(joiner.state.done, count)
+    await replica.close()
+    await using restarted = await responsive(() => open({ storage: disk.open() }))
+    assert.is(restarted.state.done, count)
+  })
+
+test("… which fails with the seeded fault 'no-pauses'", async () => {
+  await using replica = await open(
+    {},
+    (await importFaulty('no-pauses', 'replica/open/open-replica.ts')).openReplica,
+  )
+  await assertNoticed('no-pauses', () => responsive(() => burst(replica)))
+})
+
+/** Starts a burst, and returns in its first pause. */
+async function pause(replica: Costly): Promise<{ readonly results: Promise<number[]> }> {
+  const startMs = workMs
+  const results = burst(replica)
+  while (workMs === startMs) await turn()
+  return { results }
+}
+
+test('a linearizable read waits for the paused entry, and the history has each command once', async () => {
+  await using replica = await open({ history: {} })
+  const { results } = await pause(replica)
+  assert.is(replica.state.done, 0)
+  assert.is(await replica.read(({ done }) => done), count)
+  assert.is((await results).at(-1), count)
+  const records = [...replica.history.entries()].flatMap((entry) => entry.records)
+  assert.is(records.filter(({ name }) => name === 'work').length, count)
+})
+
+test('a pause does not index or hash the pending timers and effects again', async () => {
+  await using replica = await open()
+  await burst(replica)
+  replica.inspect(0)
+  const spies = [mock.method(HashedMap.prototype, 'put'), mock.method(EntryHash.prototype, 'add')]
+  const { results } = await pause(replica)
+  replica.inspect(0)
+  const calls = spies.map((spy) => spy.mock.callCount())
+  mock.reset()
+  await results
+  assert.ok(Math.max(...calls) < count, `${calls} calls`)
+})
+
+test('a command that is withdrawn during a pause is never applied', async () => {
+  await using replica = await open()
+  const { results } = await pause(replica)
+  const controller = new AbortController()
+  const patient = replica.with({ signal: controller.signal })
+  const withdrawn = times(() => failureOf(patient.submit.work(0)))
+  await turn()
+  await turn()
+  controller.abort()
+  assert.equal(new Set(await Promise.all(withdrawn)), new Set(['Aborted unapplied']))
+  await results
+  assert.is(await replica.submit.work(0), count + 1)
+})
+
+test('a replica that is closed during a pause stops working, and applies the entry at its next start', async () => {
+  const disk = new MemoryDisk()
+  const replica = await open({ storage: disk.open() })
+  const failure = failureOf((await pause(replica)).results)
+  await replica.close()
+  assert.is(await failure, 'Closed unknown')
+  await using restarted = await open({ storage: disk.open() })
+  assert.equal([replica.state.rows.size, restarted.state.rows.size], [0, count])
+})
+
+test('a group loses nothing if its network splits and heals during a burst', async () => {
+  const voters = [1, 2, 3]
+  const network = new MemoryNetwork({ nodes: voters })
+  const replicas = await Promise.all(voters.map((id) => open({ transport: network.node(id), voters })))
+  const { results } = await pause(replicas[0] as Costly)
+  network.partition([[1], [2, 3]])
+  const more = replicas.map(burst)
+  await more[1]
+  network.heal()
+  assert.is(new Set((await Promise.all([results, ...more])).flat()).size, 4 * count)
+  for (const replica of replicas) assert.is(await replica.read(({ done }) => done), 4 * count)
+  assert.ok(replicas.every(({ status }) => status.divergences === 0))
+  await Promise.all(replicas.map((replica) => replica.close()))
+})
+
+test('each slow function is reported once by its name, and a burst of fast ones is not', async () => {
+  await using replica = await open()
+  const reported: unknown[] = []
+  replica.on('warning', (each) => {
+    if (each.notice === 'slow-function') reported.push([each.phase, each.name, each.durationMs])
+  })
+  const { submit } = replica
+  await burst(replica)
+  await Promise.allSettled([submit.work(41_000), submit.reject(2000), submit.stopEffects(3000)])
+  await submit.schedule(4000)
+  await waitUntil(() => replica.state.done === 3 * count + 1, 'the timers')
+  assert.equal(reported, [
+    ['commands', 'work', 41_000],
+    ['commands', 'reject', 2000],
+    ['effects', 'job', 3000],
+    ['timers', 'fire', 4000],
+  ])
+})
+
+test.run()

@@ -1,0 +1,41 @@
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { waitUntil } from '../../../../../test/support/wait-until.ts'
+import { Inbox } from './inbox.ts'
+
+/** Returns the inbox of a loop that needs three more slices. */
+function paused() {
+  const handled: string[] = []
+  let slices = 3
+  const resume = (): void => {
+    if (--slices > 0) inbox.resumeLater()
+  }
+  const inbox = new Inbox({
+    loop: () => ({ isPaused: slices > 0, resume }),
+    handle: ({ type }) => handled.push(inbox.holdsDown ? `${type}, muted` : type),
+    bytesMax: () => 100_000,
+  })
+  inbox.resumeLater()
+  return { inbox, handled }
+}
+
+test('events keep their order, and the loop is muted until it learns of a lost connection', async () => {
+  const { inbox, handled } = paused()
+  inbox.event({ type: 'drain' })
+  inbox.event({ type: 'down', error: new Error('killed') })
+  inbox.afterEvents(() => handled.push('fenced'))
+  assert.equal(handled, [])
+  await waitUntil(() => handled.length > 0, 'the end of the pause')
+  assert.equal(handled, ['drain, muted', 'down', 'fenced'])
+})
+
+test('a full inbox makes the loop work immediately', () => {
+  const { inbox, handled } = paused()
+  const message = { type: 'message', from: { nodeid: 1, pid: 1 }, bytes: new Uint8Array(60_000) } as const
+  inbox.event(message)
+  assert.is(handled.length, 0)
+  inbox.event(message)
+  assert.is(handled.length, 2)
+})
+
+test.run()

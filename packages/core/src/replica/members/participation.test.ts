@@ -1,0 +1,234 @@
+// The events by which a replica reports whether it takes part in its group. The tests control the clock.
+
+import { once } from 'node:events'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { suite } from 'uvu'
+import * as assert from 'uvu/assert'
+import { waitUntil } from '../../../../../test/support/wait-until.ts'
+import { MemoryNetwork } from '../../in-process/memory-network.ts'
+import type { Incarnation } from '../../model/identity.ts'
+import type { Clock } from '../../ports/clock.ts'
+import { counter } from '../cluster.test-support.ts'
+import { systemClock } from '../open/clock.ts'
+import { openReplica } from '../open/open-replica.ts'
+import { outageWarningMs } from '../runtime.ts'
+import { Participation } from './participation.ts'
+
+const test = suite('participation')
+
+const ring = { nodeid: 1, seq: 1n }
+const view = {
+  type: 'view',
+  members: [{ nodeid: 1, pid: 1 }],
+  left: [],
+  ring,
+  nodeids: [1],
+  cause: 'ring',
+  quorate: null,
+} as const
+const ballot = { number: 1, nodeid: 2, incarnation: 5 as Incarnation }
+const adopted = { notice: 'adopted', ballot, base: 10 } as const
+const left = { notice: 'left', ballot } as const
+const catchingUp = { notice: 'catching-up', from: 1, to: 10, bytes: 100 } as const
+const obstacle = { reason: 'no-quorum', missing: [2, 3] } as const
+
+function setUp() {
+  const published: string[] = []
+  const current: unknown[] = []
+  let fire: (() => void) | null = null
+  const clock: Clock = {
+    monotonicMs: () => 0,
+    wallMs: () => 0,
+    setTimer(_, due) {
+      fire = due
+      return () => {
+        fire = null
+      }
+    },
+  }
+  const participation = new Participation({
+    clock,
+    timeouts: () => ({ noQuorumMs: 1000 }),
+    isTransitional: () => false,
+    fetched: () => ({ bytes: 0, donor: null }),
+    publish(name, event) {
+      published.push(name)
+      if (name === 'current') current.push(event)
+    },
+    quorumLost: () => published.push('(reads fail)'),
+    quorumFound: () => published.push('(ready)'),
+  })
+  const graceEnds = (): boolean => {
+    const due = fire
+    fire = null
+    due?.()
+    return due !== null
+  }
+  return { participation, published, current, graceEnds }
+}
+
+test('an obstacle is cleared once the replica catches up', () => {
+  const { participation } = setUp()
+  participation.notice({ notice: 'obstacle', obstacle })
+  assert.equal(participation.obstacle, obstacle)
+  participation.notice(catchingUp)
+  assert.is(participation.obstacle, null)
+})
+
+test('an obstacle is cleared once the replica adopts an epoch, even if the epoch cannot commit yet', () => {
+  const { participation } = setUp()
+  participation.notice({ notice: 'obstacle', obstacle })
+  participation.notice(adopted)
+  assert.is(participation.obstacle, null)
+})
+
+test('after a log was archived, `primary` is not published before the first entry of the next epoch is applied', () => {
+  const { participation, published } = setUp()
+  participation.view(view)
+  participation.notice(adopted)
+  participation.applied(11)
+  published.length = 0
+  participation.notice({ notice: 'archived' })
+  participation.notice(adopted)
+  assert.is(participation.primary, false)
+  participation.applied(11)
+  assert.equal(published, ['warning', 'primary', 'current', '(ready)'])
+})
+
+test('`primary` is published once the first entry of the epoch is applied', () => {
+  const { participation, published, graceEnds } = setUp()
+  participation.view(view)
+  participation.notice(adopted)
+  participation.applied(10)
+  assert.equal(published, ['view'])
+  participation.applied(11)
+  assert.equal(published, ['view', 'primary', 'current', '(ready)'])
+  assert.not(graceEnds())
+})
+
+test('`primary` is published at once if a snapshot contained the first entry of the epoch', () => {
+  const { participation, published } = setUp()
+  participation.notice(catchingUp)
+  participation.applied(12)
+  assert.not(participation.primary)
+  participation.notice(adopted)
+  assert.ok(participation.primary)
+  assert.equal(published, ['catching-up', 'primary', 'transfer', 'current', '(ready)'])
+})
+
+test('the event `current` names a snapshot only if the replica received one to catch up', () => {
+  const { participation, current } = setUp()
+  participation.notice(catchingUp)
+  participation.notice({ notice: 'restored', index: 9 })
+  participation.notice(adopted)
+  participation.applied(11)
+  participation.notice(left)
+  participation.notice(catchingUp)
+  participation.notice(adopted)
+  assert.equal(current, [
+    { index: 11, snapshot: 9 },
+    { index: 11, snapshot: null },
+  ])
+})
+
+test('after noQuorumMs without `primary`, reads fail until the replica is `primary` again', () => {
+  const { participation, published, graceEnds } = setUp()
+  participation.notice({ notice: 'obstacle', obstacle })
+  assert.not(participation.quorumLost)
+  assert.ok(graceEnds())
+  assert.ok(participation.quorumLost)
+  assert.equal(participation.obstacle, obstacle)
+  assert.equal(published, ['no-quorum', '(reads fail)'])
+  participation.notice(adopted)
+  participation.applied(11)
+  assert.not(participation.quorumLost)
+  assert.is(participation.obstacle, null)
+})
+
+test('a replica that does not know the obstacle still publishes `no-quorum`', () => {
+  const { participation, published, graceEnds } = setUp()
+  participation.notice(adopted)
+  participation.applied(11)
+  participation.notice(left)
+  graceEnds()
+  assert.equal(published.slice(-2), ['no-quorum', '(reads fail)'])
+})
+
+test('reads wait while the replica catches up', () => {
+  const { participation, published, graceEnds } = setUp()
+  participation.notice(catchingUp)
+  for (let i = 0; i < 5; i++) assert.ok(graceEnds())
+  assert.not(participation.quorumLost)
+  participation.view(view)
+  assert.ok(graceEnds())
+  assert.ok(participation.quorumLost)
+  assert.equal(published, ['catching-up', 'view', 'no-quorum', '(reads fail)'])
+})
+
+test('a replica that has caught up loses its quorum if the group still commits nothing', () => {
+  const { participation, published, graceEnds } = setUp()
+  participation.notice(catchingUp)
+  participation.notice(adopted)
+  assert.is(participation.catchingUp, null)
+  assert.ok(graceEnds())
+  assert.equal(published, ['catching-up', 'no-quorum', '(reads fail)'])
+})
+
+test('`current` is not published again if the replica did not have to catch up', () => {
+  const { participation, published } = setUp()
+  participation.notice(adopted)
+  participation.applied(11)
+  participation.notice(left)
+  published.length = 0
+  participation.notice({ ...adopted, base: 20 })
+  participation.applied(21)
+  assert.equal(published, ['primary', '(ready)'])
+})
+
+/** Opens only one of two voters. `warn` fires the timer of the process warning. */
+async function openAlone() {
+  let setWarning: (fire: () => void) => void
+  const warning = new Promise<() => void>((resolve) => {
+    setWarning = resolve
+  })
+  const clock: Clock = {
+    monotonicMs: () => systemClock.monotonicMs(),
+    wallMs: () => systemClock.wallMs(),
+    setTimer(delayMs, fire) {
+      if (delayMs !== outageWarningMs) return systemClock.setTimer(delayMs, fire)
+      setWarning(fire)
+      return () => {}
+    },
+  }
+  const transport = new MemoryNetwork({ nodes: [1, 2] }).node(1)
+  const timeouts = { noQuorumMs: 50 }
+  const options = { machine: counter, group: 'alone', transport, timeouts, clock, voters: [1, 2] }
+  const replica = await openReplica(options)
+  return { replica, warn: async () => (await warning)(), [Symbol.asyncDispose]: () => replica.close() }
+}
+
+test('without a listener for `no-quorum`, a process warning names the missing node', async () => {
+  await using alone = await openAlone()
+  await alone.replica.once('no-quorum')
+  await waitUntil(() => 'missing' in (alone.replica.status.obstacle ?? {}))
+  const warned = once(process, 'warning')
+  await alone.warn()
+  const [warning] = (await warned) as [Error & { code: string }]
+  assert.is(warning.code, 'QUORATE_NO_QUORUM')
+  assert.match(warning.message, /^The replica of 'alone' on node 1 waits\. .* start node 2, or restart it/)
+})
+
+test('with a listener for `no-quorum`, there is no process warning', async () => {
+  const warnings: Error[] = []
+  const note = (warning: Error) => void warnings.push(warning)
+  process.on('warning', note)
+  await using alone = await openAlone()
+  await alone.replica.once('no-quorum')
+  alone.replica.on('no-quorum', () => {})
+  await alone.warn()
+  await sleep(5) // A warning is emitted on the next turn.
+  process.off('warning', note)
+  assert.equal(warnings, [])
+})
+
+test.run()

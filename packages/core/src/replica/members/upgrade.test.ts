@@ -1,0 +1,402 @@
+// Rolling upgrades: a group whose members run two versions of a program.
+
+import { suite } from 'uvu'
+import * as assert from 'uvu/assert'
+import { z } from 'zod'
+import { waitUntil } from '../../../../../test/support/wait-until.ts'
+import { QuorateError } from '../../errors.ts'
+import { MemoryNetwork } from '../../in-process/memory-network.ts'
+import { MemoryDisk } from '../../in-process/memory-storage.ts'
+import { combine } from '../../machine/define/combine.ts'
+import { defineMachine, type Machine } from '../../machine/define/define-machine.ts'
+import { Table } from '../../machine/tables/table.ts'
+import type { Notice } from '../../protocol/output.ts'
+import { systemClock } from '../open/clock.ts'
+import { openReplica } from '../open/open-replica.ts'
+import type { Replica } from '../replica.ts'
+import { Participation } from './participation.ts'
+
+const test = suite('upgrade')
+
+const older = defineMachine({
+  name: 'tally',
+  version: 1,
+  initial: () => ({ value: 0 }),
+  inputs: { add: z.number().default(1) },
+  reducers: {
+    add(state, by, { emit }) {
+      emit(by)
+      state.value += by
+      return state.value
+    },
+  },
+})
+
+/** Keeps the state, and has another default and another command. */
+const newer = defineMachine({
+  ...older.definition,
+  version: 2,
+  previous: older,
+  inputs: { add: z.number().default(100) },
+  reducers: { ...older.definition.reducers, double: (state) => (state.value *= 2) },
+})
+
+/** Has another state, and another input of `add`. */
+const reshaped = defineMachine({
+  name: 'tally',
+  version: 2,
+  previous: older,
+  initial: () => ({ values: new Table<number>() }),
+  migrate: ({ value }) => ({ values: new Table([['old', value]]) }),
+  reducers: {
+    add({ values }, { key, by }: { key: string; by: number }, { emit }) {
+      emit({ key })
+      values.set(key, (values.get(key) ?? 0) + by)
+    },
+  },
+})
+
+const nodes = [1, 2, 3]
+
+async function rejection(call: Promise<unknown>): Promise<string> {
+  const error = await call.catch((thrown: unknown) => thrown)
+  assert.instance(error, QuorateError)
+  const { code, outcome, message } = error as QuorateError
+  return `${code}, ${outcome}: ${message}`
+}
+
+/** Two voters. Node 1 runs the new program, and node 2 the old one until `finish`. */
+async function halfUpgraded<Old extends Machine, New extends Machine>(before: Old, after: New) {
+  const network = new MemoryNetwork({ nodes: [1, 2] })
+  const disk = new MemoryDisk()
+  const options = { group: 'tally', voters: [1, 2], history: {} }
+  const openSecond = <M extends Machine>(machine: M) =>
+    openReplica({ ...options, machine, transport: network.node(2), storage: disk.open() })
+  let second: Replica = await openSecond(before)
+  const replica = await openReplica({ ...options, machine: after, transport: network.node(1) })
+  return {
+    replica,
+    /** @param meanwhile runs while the group has no quorum, so that its commands are applied after the switch */
+    async finish<T>(meanwhile: () => T): Promise<T> {
+      await second.close()
+      await waitUntil(() => !replica.status.primary, 'the quorum is lost')
+      const result = meanwhile()
+      second = await openSecond(after)
+      await waitUntil(() => replica.version === after.version, 'the group has switched')
+      return result
+    },
+    [Symbol.asyncDispose]: async () => void (await Promise.all([replica.close(), second.close()])),
+  }
+}
+
+test('a replica that was between two epochs at the switch reports it, too', async () => {
+  const network = new MemoryNetwork({ nodes: [1, 2] })
+  const disk = new MemoryDisk()
+  const options = { group: 'tally', voters: [1] }
+  const openVoter = (machine: Machine) =>
+    openReplica({ ...options, machine, transport: network.node(1), storage: disk.open() })
+  const old = await openVoter(older)
+  await using away = await openReplica({ ...options, machine: newer, transport: network.node(2) })
+  await away.barrier()
+  const reported: unknown[] = []
+  away.on('migrated', (versions) => reported.push(versions))
+  network.partition([[1], [2]])
+  await old.close()
+  await using voter = await openVoter(newer)
+  await waitUntil(() => voter.version === 2 && !away.status.primary, 'the group has switched')
+  network.heal()
+  await waitUntil(() => away.status.primary, 'the replica is back')
+  await away.barrier()
+  assert.equal(reported, [{ from: 1, to: 2 }])
+})
+
+test('without migrate, the new version works at once, with the schemas and commands of the running one', async () => {
+  await using group = await halfUpgraded(older, newer)
+  const { replica } = group
+  assert.is(replica.version, 0)
+  const [early, tooEarly] = [replica.submit.add(), rejection(replica.submit.double())]
+  assert.is(await early, 1)
+  const tooOld =
+    /^VersionTooOld, unapplied: The command 'double' belongs to version 2 of machine 'tally', but the group runs version 1/
+  assert.match(await tooEarly, tooOld)
+  assert.match(await rejection(replica.submit.double()), tooOld)
+  assert.match(await rejection(replica.submit.add('1' as never)), /^InvalidInput/)
+  assert.equal(
+    [replica.version, replica.state, await replica.read(({ value }) => value)],
+    [1, { value: 1 }, 1],
+  )
+  assert.is(await group.finish(() => replica.submit.add()), 101)
+  assert.is(await replica.submit.double(), 202)
+  const inputs = [...replica.history.entries()].flatMap(({ records }) =>
+    records.filter(({ name }) => name === 'add'),
+  )
+  assert.equal(
+    inputs.map(({ input }) => input),
+    [100, 1],
+  )
+})
+
+test('across a migrate, each version is served only while the group runs it', async () => {
+  await using group = await halfUpgraded(older, reshaped)
+  const { replica } = group
+  const { previous } = replica
+  const seen: unknown[] = []
+  previous.subscribe(
+    ({ value }) => value,
+    (value) => seen.push(value),
+  )
+  replica.changes(
+    ({ values }) => values,
+    ({ key, after }) => seen.push([key, after]),
+  )
+  const [oldEvents, newEvents] = [previous.events(), replica.events()]
+  assert.equal([previous.state, previous.previous], [{ value: 0 }, undefined])
+  assert.is(await previous.submit.add(4), 4)
+  assert.is(await previous.read(({ value }) => value), 4)
+  assert.match(await rejection(replica.submit.add({ key: 'a', by: 1 })), /^VersionTooOld, unapplied/)
+  assert.match(
+    await rejection(replica.read(() => assert.unreachable())),
+    /^VersionTooOld, unapplied: This read/,
+  )
+  assert.is(replica.state.values.size, 0)
+  const { last } = replica.history
+  assert.ok((await replica.capture()).start.index >= last)
+
+  const inFlight = await group.finish(() => rejection(previous.submit.add(5)))
+  assert.match(
+    inFlight,
+    /^VersionTooNew, unapplied: The command 'add' belongs to version 1 .* runs version 2/,
+  )
+  await replica.submit.add({ key: 'a', by: 1 })
+  assert.equal(
+    [...(await replica.read(({ values }) => values))],
+    [
+      ['a', 1],
+      ['old', 4],
+    ],
+  )
+  assert.match(await rejection(previous.submit.add(1)), /^VersionTooNew, unapplied/)
+  assert.match(await rejection(previous.read(() => assert.unreachable())), /^VersionTooNew, unapplied/)
+  assert.equal([previous.version, previous.state], [2, { value: 0 }])
+  assert.equal([previous.history.at(last), replica.history.at(last)?.values.size], [{ value: 4 }, 0])
+  assert.equal(seen, [4, ['old', 4], ['a', 1]])
+  await replica.close()
+  for (const [stream, expected] of [
+    [oldEvents, [4]],
+    [newEvents, [{ key: 'a' }]],
+  ] as const) {
+    const events: unknown[] = []
+    for await (const { event } of stream) events.push(event)
+    assert.equal(events, expected)
+  }
+})
+
+test('a command that the switch refuses does not use up its idempotency key', async () => {
+  await using group = await halfUpgraded(older, reshaped)
+  const { replica } = group
+  await replica.ready()
+  const once = { idempotency: { client: 'ann', key: 'order 1' } }
+  assert.match(
+    await group.finish(() => rejection(replica.previous.with(once).submit.add(5))),
+    /^VersionTooNew/,
+  )
+  for (const _copy of [1, 2]) await replica.with(once).submit.add({ key: 'a', by: 5 })
+  assert.is(replica.state.values.get('a'), 5)
+})
+
+test('a part that stays the same is served throughout, while another part migrates', async () => {
+  const before = combine({ name: 'all', version: 1, parts: { same: older, changed: older } })
+  const after = combine({
+    name: 'all',
+    version: 2,
+    previous: before,
+    parts: { same: older, changed: reshaped },
+  })
+  await using group = await halfUpgraded(before, after)
+  const { replica } = group
+  const [same, changed] = [replica.part('same'), replica.part('changed')]
+  assert.is(await changed.previous.submit.add(4), 4)
+  assert.is(await replica.submit['same/add'](2), 2)
+  assert.is(await same.read(({ value }) => value), 2)
+  assert.match(await rejection(replica.submit['changed/add']({ key: 'a', by: 1 })), /^VersionTooOld/)
+  assert.match(await rejection(replica.read(() => assert.unreachable())), /^VersionTooOld/)
+  assert.equal([replica.state.same.value, replica.state.changed.values.size], [2, 0])
+  assert.equal(replica.previous.state, { changed: { value: 4 }, same: { value: 2 } })
+  assert.is(await group.finish(() => same.submit.add(1)), 3)
+  assert.equal([same.version, changed.version, changed.state.values.get('old')], [1, 2, 4])
+  assert.match(await rejection(replica.previous.submit['same/add'](1)), /^VersionTooNew/)
+})
+
+test('a new group begins with the newest version, and applies a command that was submitted before', async () => {
+  const transport = new MemoryNetwork({ nodes: [1] }).node(1)
+  await using replica = await openReplica({ machine: reshaped, group: 'tally', transport, voters: [1] })
+  await replica.submit.add({ key: 'a', by: 1 })
+  assert.equal([replica.version, [...replica.state.values]], [2, [['a', 1]]])
+})
+
+test('if `previous` is not what the old program runs, the replica stops, and the error names `previous`', async () => {
+  const edited = defineMachine({ ...older.definition, version: 1, initial: () => ({ value: 1 }) })
+  const machine = defineMachine({ ...older.definition, version: 2, previous: edited })
+  const network = new MemoryNetwork({ nodes })
+  const options = { group: 'tally', voters: nodes }
+  const old = await Promise.all(
+    [2, 3].map((nodeid) => openReplica({ ...options, machine: older, transport: network.node(nodeid) })),
+  )
+  const [first] = old as [Replica<typeof older>]
+  const upgraded = await openReplica({ ...options, machine, transport: network.node(1) })
+  const stopped = upgraded.once('stopped')
+  await first.submit.add(1)
+  network.reform(nodes)
+  const { code, message } = (await stopped).error
+  assert.is(code, 'Diverged')
+  assert.match(message, /'previous' of machine 'tally' is exactly the definition that the older builds run/)
+  assert.is(await first.submit.add(1), 2)
+  await Promise.all([upgraded, ...old].map((replica) => replica.close()))
+})
+
+function machineWith(
+  lowest: number,
+  version: number,
+): Machine<{ readonly value: number }, { add(by: number): number }> {
+  const previous = lowest < version ? machineWith(lowest, version - 1) : undefined
+  return defineMachine({ ...older.definition, version, previous })
+}
+
+for (const hasDisk of [false, true])
+  test(`later programs need not support the group's first version, ${hasDisk ? 'with' : 'without'} disks`, async () => {
+    const network = new MemoryNetwork({ nodes })
+    const disks = nodes.map(() => new MemoryDisk())
+    const open = async (nodeid: number, lowest: number, highest: number) => {
+      const replica = await openReplica({
+        machine: machineWith(lowest, highest),
+        group: 'tally',
+        transport: network.node(nodeid),
+        voters: nodes,
+        ...(hasDisk && { storage: disks[nodeid - 1]?.open() }),
+      })
+      return replica
+    }
+    const replicas = await Promise.all(nodes.map((nodeid) => open(nodeid, 1, 1)))
+    const [first] = replicas as [(typeof replicas)[0]]
+    await first.submit.add(1)
+    for (const [lowest, highest] of [
+      [1, 2],
+      [2, 3],
+    ] as const)
+      for (const [place, nodeid] of nodes.entries()) {
+        await replicas[place]?.close()
+        const replica = await open(nodeid, lowest, highest)
+        replicas[place] = replica
+        await replica.ready()
+        await replica.submit.add(1)
+      }
+    const [again] = replicas as [(typeof replicas)[0]]
+    await waitUntil(() => again.status.versions.machine === 3, 'all run version 3')
+    assert.is(await again.read(({ value }) => value), 7)
+    await Promise.all(replicas.map((replica) => replica.close()))
+  })
+
+test('a group keeps its version while the state cannot be migrated, and a warning gives the reason', async () => {
+  const strict = defineMachine({
+    ...older.definition,
+    version: 2,
+    previous: older,
+    migrate({ value }) {
+      if (value < 0) throw new RangeError('a negative value')
+      return { value }
+    },
+  })
+  const network = new MemoryNetwork({ nodes: [1] })
+  const disk = new MemoryDisk()
+  const options = { group: 'tally', voters: [1] }
+  const open = <M extends Machine>(machine: M) =>
+    openReplica({ ...options, machine, transport: network.node(1), storage: disk.open() })
+  const old = await open(older)
+  await old.submit.add(-1)
+  await old.close()
+  const refused = await open(strict)
+  const warning = await refused.once('warning')
+  assert.ok(warning.notice === 'machine-failed')
+  assert.is(warning.phase, 'migration')
+  assert.match(warning.text, /The state cannot be migrated: a negative value. The group keeps its version/)
+  assert.is(await refused.previous.submit.add(2), 1)
+  assert.is(refused.status.versions.machine, 1)
+  await refused.close()
+  const raised = await open(strict)
+  await raised.ready()
+  assert.is(raised.status.versions.machine, 2)
+  await raised.close()
+})
+
+test('a rolling upgrade migrates once on each replica, and no command comes between the trial and the switch', async () => {
+  let migrations = 0
+  const picky = defineMachine({
+    ...older.definition,
+    version: 2,
+    previous: older,
+    migrate({ value }) {
+      migrations += 1
+      if (value < 0) throw new RangeError('a negative value')
+      return { value }
+    },
+  })
+  const network = new MemoryNetwork({ nodes })
+  const open = <M extends Machine>(machine: M, nodeid: number) =>
+    openReplica({ machine, group: 'tally', voters: nodes, transport: network.node(nodeid) })
+  const [first, second, old] = await Promise.all([open(picky, 1), open(picky, 2), open(older, 3)])
+  await first.previous.submit.add(1)
+  await old.close()
+  await first.previous.submit.add(1)
+  assert.is(migrations, 0)
+  // This command is submitted when a trial has seen a state that can be migrated.
+  const late = second.once('busy').then(() => rejection(second.previous.submit.add(-10)))
+  const third = await open(picky, 3)
+  assert.match(await late, /^VersionTooNew, unapplied/)
+  assert.is(await second.submit.add(-10), -8)
+  const replicas = [first, second, third]
+  await waitUntil(() => replicas.every(({ state }) => state.value === -8), 'all have applied the command')
+  assert.equal([migrations, replicas.map(({ version }) => version)], [3, [2, 2, 2]])
+  await Promise.all(replicas.map((replica) => replica.close()))
+})
+
+test('a faulty migrate is reported on the first upgraded node', async () => {
+  const faulty = defineMachine({
+    ...older.definition,
+    version: 2,
+    previous: older,
+    migrate: () => JSON.parse('{'),
+  })
+  const network = new MemoryNetwork({ nodes: [1, 2] })
+  const disk = new MemoryDisk()
+  const options = { group: 'tally', voters: [1, 2] }
+  const open = <M extends Machine>(machine: M) =>
+    openReplica({ ...options, machine, transport: network.node(1), storage: disk.open() })
+  await using second = await openReplica({ ...options, machine: older, transport: network.node(2) })
+  const old = await open(older)
+  await old.submit.add(1)
+  await old.close()
+  await using upgraded = await open(faulty)
+  assert.is((await upgraded.once('warning')).notice, 'machine-failed')
+  assert.is(await second.submit.add(1), 2)
+})
+
+test('ready() resolves if a hold arrives while it waits for the switch', async () => {
+  let isHeld = false
+  const participation = new Participation({
+    clock: systemClock,
+    timeouts: () => ({ noQuorumMs: 60_000 }),
+    fetched: () => ({ bytes: 0, donor: null }),
+    isTransitional: () => !isHeld,
+    publish() {},
+    quorumLost() {},
+    quorumFound() {},
+  })
+  const ready = participation.ready({ deadlineMs: 1 })
+  participation.notice({ notice: 'adopted', base: 0 } as Notice)
+  participation.applied(1)
+  isHeld = true
+  participation.applied(2)
+  await ready
+})
+
+test.run()

@@ -1,0 +1,124 @@
+// The system clock, and how the loop reads it.
+
+import { suite } from 'uvu'
+import * as assert from 'uvu/assert'
+import { ReplicatedState } from '../../machine/state/replicated-state.ts'
+import type { Incarnation, StoreId } from '../../model/identity.ts'
+import { defaultReplicaLimits, defaultReplicaTimeouts } from '../../model/limits-and-timeouts.ts'
+import type { Clock } from '../../ports/clock.ts'
+import { counter } from '../cluster.test-support.ts'
+import { Loop, type LoopEngineOptions } from '../loop/loop.ts'
+import { systemClock } from './clock.ts'
+
+const test = suite('clock')
+
+const after = (delayMs: number): Promise<number> => {
+  const startMs = systemClock.monotonicMs()
+  return new Promise((resolve) =>
+    systemClock.setTimer(delayMs, () => resolve(systemClock.monotonicMs() - startMs)),
+  )
+}
+
+test('a timer never fires early', async () => {
+  const delays = Array.from({ length: 200 }, (_, i) => i / 7)
+  const passed = await Promise.all(delays.map(after))
+  for (const [place, delayMs] of delays.entries()) assert.ok((passed[place] as number) >= delayMs)
+})
+
+test('a cancelled timer does not fire', async () => {
+  let fired = false
+  const cancel = systemClock.setTimer(1, () => {
+    fired = true
+  })
+  cancel()
+  await after(10)
+  cancel()
+  assert.not(fired)
+})
+
+test('a delay can be longer than the longest delay of setTimeout', async () => {
+  let fired = false
+  const cancel = systemClock.setTimer(2 ** 31 + 5, () => {
+    fired = true
+  })
+  await after(10)
+  assert.not(fired)
+  cancel()
+})
+
+/** A clock whose monotonic time and wall time are set by the test. */
+class HandClock implements Clock {
+  nowMs = 0
+  offsetMs = 5000
+  timers: { readonly dueMs: number; readonly fire: () => void }[] = []
+
+  monotonicMs(): number {
+    return this.nowMs
+  }
+
+  wallMs(): number {
+    return this.offsetMs + this.nowMs
+  }
+
+  setTimer(delayMs: number, fire: () => void): () => void {
+    const timer = { dueMs: this.nowMs + delayMs, fire }
+    this.timers.push(timer)
+    return () => {
+      this.timers = this.timers.filter((each) => each !== timer)
+    }
+  }
+
+  pass(ms: number): void {
+    this.nowMs += ms
+    const due = this.timers.filter(({ dueMs }) => dueMs <= this.nowMs)
+    this.timers = this.timers.filter((timer) => !due.includes(timer))
+    for (const { fire } of due) fire()
+  }
+}
+
+/** Creates the event loop of a replica that is the only member of its group. */
+function loopOn(clock: Clock): Loop {
+  const versions = { lowest: 1, highest: 1 }
+  const options: LoopEngineOptions = {
+    self: { nodeid: 1, pid: 1, incarnation: 1 as Incarnation },
+    mayVote: true,
+    voters: { nodeids: [1], policy: 'majority' },
+    storeId: 1 as StoreId,
+    protocolVersions: versions,
+    machineVersions: { ...versions, names: [[]] },
+    guard: false,
+    timeouts: defaultReplicaTimeouts,
+    limits: defaultReplicaLimits,
+    messageBytesMax: Number.POSITIVE_INFINITY,
+  }
+  const ports = { clock, storage: null, send: () => true, wake: () => {} }
+  return new Loop(() => new ReplicatedState(counter), options, ports, {
+    numbered() {},
+    outcomes() {},
+    expired() {},
+    readable() {},
+    replayed() {},
+    emitted() {},
+    machineFailed() {},
+    busy() {},
+    applied() {},
+    notice() {},
+    stopped() {},
+  })
+}
+
+test('the loop reads the wall clock every second, even if nothing else happens', () => {
+  const hand = new HandClock()
+  const loop = loopOn(hand)
+  loop.start({ nodeid: 1, pid: 1 })
+  assert.is(loop.engine.state.wallOffsetMs, 5000)
+  for (const offsetMs of [9000, 3000]) {
+    hand.offsetMs = offsetMs
+    hand.pass(1000)
+    assert.is(loop.engine.state.wallOffsetMs, offsetMs)
+  }
+  loop.stop()
+  assert.is(hand.timers.length, 0)
+})
+
+test.run()

@@ -1,0 +1,198 @@
+// Openings that fail or are cancelled must leave nothing open.
+
+import { suite } from 'uvu'
+import * as assert from 'uvu/assert'
+import { waitUntil } from '../../../../../test/support/wait-until.ts'
+import { MemoryNetwork } from '../../in-process/memory-network.ts'
+import { MemoryDisk } from '../../in-process/memory-storage.ts'
+import { defineMachine } from '../../machine/define/define-machine.ts'
+import type { Clock } from '../../ports/clock.ts'
+import type { Channel, Transport, TransportEvent, TransportListener } from '../../ports/transport.ts'
+import { type CounterReplica, counter, failureOf, onCluster } from '../cluster.test-support.ts'
+import { systemClock } from './clock.ts'
+import { openReplica } from './open-replica.ts'
+import type { ReplicaOptions } from './options.ts'
+
+const test = suite('opening a replica')
+
+/** The system's clock. It counts the timers that are running. */
+class CountingClock implements Clock {
+  running = 0
+
+  monotonicMs(): number {
+    return systemClock.monotonicMs()
+  }
+
+  wallMs(): number {
+    return systemClock.wallMs()
+  }
+
+  setTimer(delayMs: number, fire: () => void): () => void {
+    let ended = false
+    const end = (): void => {
+      if (!ended) this.running -= 1
+      ended = true
+    }
+    this.running += 1
+    const cancel = systemClock.setTimer(delayMs, () => {
+      end()
+      fire()
+    })
+    return () => {
+      end()
+      cancel()
+    }
+  }
+}
+
+test('a storage cannot be given to two replicas, not even after the first was closed', async () => {
+  const machine = defineMachine({
+    name: 'counter',
+    version: 1,
+    initial: () => ({ value: 0 }),
+    reducers: { add: (state, by: number) => (state.value += by) },
+  })
+  const transport = new MemoryNetwork({ nodes: [1] }).node(1)
+  const storage = new MemoryDisk().open()
+  const open = (group: string) => openReplica({ machine, group, transport, voters: [1], storage })
+  const replica = await open('first')
+  const rejection = (): Promise<string> => open('second').then(String, String)
+  assert.match(await rejection(), /storage was already given to a replica/)
+  assert.is(await replica.submit.add(1), 1)
+  await replica.close()
+  assert.match(await rejection(), /Open a new storage for each call/)
+})
+
+test('an opening that fails leaves no timer behind', async () => {
+  const machine = defineMachine({
+    name: 'stateless',
+    version: 1,
+    initial: () => {
+      throw new Error('a bug of the machine')
+    },
+    reducers: {},
+  })
+  const clock = new CountingClock()
+  const transport = new MemoryNetwork({ nodes: [1] }).node(1)
+  const opening = openReplica({ machine, group: 'none', transport, voters: [1], clock })
+  assert.match(String(await opening.catch(String)), /a bug of the machine/)
+  assert.is(clock.running, 0)
+})
+
+test('openReplica closes the storage if an option is wrong', async () => {
+  const machine = defineMachine({ name: 'empty', version: 1, initial: () => ({}), reducers: {} })
+  const transport = new MemoryNetwork({ nodes: [1] }).node(1)
+  const disk = new MemoryDisk()
+  for (const wrong of [{ overload: 'never' }, { group: '' }, { voters: [] }]) {
+    const options = { machine, group: 'g', transport, voters: [1], storage: disk.open(), ...wrong }
+    const opening = openReplica(options as unknown as ReplicaOptions)
+    assert.is(await opening.catch(({ code }) => code), 'BadOption')
+  }
+  await disk.open().close()
+})
+
+// A daemon that hangs never answers the transport. The caller can then cancel the opening with the option `signal`.
+
+const network = new MemoryNetwork({ nodes: [1, 2] })
+const node = network.node(1)
+
+/** Opens a replica, and fires the signal once the transport waits. Returns the error's code. */
+async function givenUp(waiting: (giveUp: () => void) => Partial<Transport>): Promise<string> {
+  const controller = new AbortController()
+  const transport = { ...node, ...waiting(() => controller.abort()) }
+  return failureOf(openReplica({ machine: counter, group: 'g', transport, signal: controller.signal }))
+}
+
+for (const method of ['configuredNodes', 'nodeid', 'join'] as const) {
+  test(`the signal ends an opening that waits for the transport's ${method}`, async () => {
+    const wait = (giveUp: () => void) => () => {
+      setImmediate(giveUp)
+      return new Promise<never>(() => {})
+    }
+    assert.is(await givenUp((giveUp) => ({ [method]: wait(giveUp) })), 'Aborted')
+  })
+}
+
+test('a join that succeeds after the signal has fired is undone', async () => {
+  const members: number[] = []
+  const listener = (event: TransportEvent): void => {
+    if (event.type === 'view') members.push(event.members.length)
+  }
+  const witness = await network.node(2).join('g', listener)
+  let goOn = (): void => {}
+  const join =
+    (giveUp: () => void): Transport['join'] =>
+    async (...args) => {
+      setImmediate(giveUp)
+      await new Promise<void>((resolve) => {
+        goOn = resolve
+      })
+      return node.join(...args)
+    }
+  assert.is(await givenUp((giveUp) => ({ join: join(giveUp) })), 'Aborted')
+  goOn()
+  await waitUntil(() => members.includes(2) && members.at(-1) === 1, 'the process has joined and left')
+  await witness.close()
+})
+
+test('if a late join cannot be undone, the process continues', async () => {
+  let hasClosed = false
+  const close = async (): Promise<void> => {
+    hasClosed = true
+    throw new Error('the daemon has died')
+  }
+  const join = (giveUp: () => void) => async () => {
+    giveUp()
+    await new Promise(setImmediate)
+    return { close } as Channel
+  }
+  assert.is(await givenUp((giveUp) => ({ join: join(giveUp) })), 'Aborted')
+  // An unhandled rejection would fail this test file.
+  await waitUntil(() => hasClosed, 'the channel is closed')
+})
+
+// If a node's daemon returns with another node id, the replica stops: its vote and its storage belong to the old id.
+
+/** Keeps the listener of the channel, so that a test can send events to it. */
+class Tapped implements Transport {
+  listener: TransportListener = () => {}
+  readonly #transport: Transport
+
+  constructor(transport: Transport) {
+    this.#transport = transport
+  }
+
+  nodeid(): ReturnType<Transport['nodeid']> {
+    return this.#transport.nodeid()
+  }
+
+  get voteLock(): NonNullable<Transport['voteLock']> {
+    return this.#transport.voteLock as NonNullable<Transport['voteLock']>
+  }
+
+  join(group: string, listener: TransportListener): ReturnType<Transport['join']> {
+    this.listener = listener
+    return this.#transport.join(group, listener)
+  }
+}
+
+test(
+  'a replica stops when its node returns with another id',
+  onCluster(async (cluster) => {
+    const tapped = new Tapped(cluster.network.node(1))
+    const [first] = (await cluster.openAll((nodeid) => (nodeid === 1 ? { transport: tapped } : {}))) as [
+      CounterReplica,
+    ]
+    const stopped = first.once('stopped')
+    const { self } = first.status
+    tapped.listener({ type: 'down', error: new Error('the daemon has died') })
+    tapped.listener({ type: 'up', self })
+    assert.is(first.status.ended, null)
+    tapped.listener({ type: 'down', error: new Error('the daemon has died') })
+    tapped.listener({ type: 'up', self: { ...self, nodeid: 2 } })
+    assert.match((await stopped).error.message, /node 1/)
+    assert.is(first.status.self.nodeid, 1)
+  }),
+)
+
+test.run()

@@ -1,0 +1,155 @@
+// `replica.history`: where it begins after a restart, a snapshot or a forced log, and how readers follow it.
+
+import { setImmediate as turn } from 'node:timers/promises'
+import { suite } from 'uvu'
+import { equal, is, ok, throws } from 'uvu/assert'
+import { collectGarbage } from '../../../../../test/support/collect-garbage.ts'
+import { waitUntil } from '../../../../../test/support/wait-until.ts'
+import { MemoryDisk } from '../../in-process/memory-storage.ts'
+import type { HistoryBatch, HistoryRecord } from '../../machine/history/history.ts'
+import { type CounterReplica, onCluster, onOneNode } from '../cluster.test-support.ts'
+
+const test = suite('history')
+const history = {}
+
+const added = ({ name, input, outcome }: HistoryRecord): number =>
+  name === 'add' && outcome.status === 'done' ? (input as number) : 0
+
+/** Checks that each entry changes the value by what its commands add. Returns the value of the oldest state. */
+function checkStates({ history, state }: CounterReplica): number {
+  let { value } = state
+  for (const entry of history.entries()) {
+    is(entry.state.value, value, `after ${entry.index}`)
+    is(history.at(entry.index), entry.state)
+    if (entry.index > history.first) value -= entry.records.reduce((sum, record) => sum + added(record), 0)
+  }
+  return value
+}
+
+const add = async (replica: CounterReplica, count: number): Promise<void> => {
+  for (let at = 1; at <= count; at++) await replica.submit.add(at)
+}
+
+test(
+  'after a restart, the history begins at the newest snapshot in the storage',
+  onOneNode(async (cluster) => {
+    const disk = new MemoryDisk()
+    const limits = { logBytesMax: 2000 }
+    const replica = await cluster.open(1, { history, limits, storage: disk.open() })
+    await add(replica, 100)
+    is(checkStates(replica), 0)
+    const before = replica.history.at(replica.history.last - 1)
+    await replica.close()
+    equal(replica.history.at(replica.history.last - 1), before)
+    const again = await cluster.open(1, { history, limits, storage: disk.open() })
+    ok(again.history.first > 10 && again.history.first < again.history.last)
+    ok(checkStates(again) > 0)
+    equal(again.history.at(replica.history.last - 1), before)
+  }),
+)
+
+test(
+  'a replica that receives a snapshot starts its history there',
+  onCluster(async (cluster) => {
+    const limits = { retainedEntriesMax: 1, retainedBytesMax: 1 }
+    const [first, , third] = (await cluster.openAll(() => ({ history, limits }))) as CounterReplica[]
+    await add(first as CounterReplica, 5)
+    await third?.read(() => {})
+    cluster.network.partition([[1, 2], [3]])
+    await waitUntil(() => first?.status.members.length === 2, 'node 3 is away')
+    await add(first as CounterReplica, 30)
+    const current = third?.once('current')
+    cluster.network.heal()
+    const { snapshot } = (await current) ?? {}
+    is(third?.history.first, snapshot)
+    await third?.submit.add(7)
+    ok(checkStates(third as CounterReplica) > 400, 'the first state is that of the snapshot')
+    is(checkStates(first as CounterReplica), 0)
+  }),
+)
+
+test(
+  'a replica that adopts a forced log no longer shows the records of its old log',
+  onCluster(async (cluster) => {
+    const [survivor, second] = (await cluster.openAll(() => ({ history }))) as CounterReplica[]
+    await survivor?.submit.add(1)
+    const batches: HistoryBatch[] = []
+    second?.history.follow((batch) => batches.push(batch))
+    cluster.network.partition([[1], [2, 3]])
+    await second?.submit.add(100)
+    await waitUntil(() => survivor?.status.primary === false, 'node 1 is alone')
+    survivor?.force({ missing: [2, 3], voters: [1] })
+    await survivor?.submit.add(10)
+    ok(batches.length > 0 && batches.every(({ restarted }) => !restarted))
+    cluster.network.heal()
+    await waitUntil(() => second?.state.value === 11, 'node 2 has the forced log')
+    is(checkStates(second as CounterReplica), 0)
+    is(batches.filter(({ restarted }) => restarted).length, 1)
+    const inputs = [...(second as CounterReplica).history.entries()].flatMap(({ records }) =>
+      records.map(added),
+    )
+    is(inputs.includes(100), false)
+  }),
+)
+
+test(
+  'a reader receives all new entries at once when it is ready, and learns how many were dropped',
+  onOneNode(async (cluster) => {
+    const replica = await cluster.open(1, { history: { entriesMax: 16 } })
+    await replica.ready()
+    const batches: (readonly [entries: number, missed: number])[] = []
+    let release = (): void => {}
+    const stop = replica.history.follow(({ entries, missed, restarted }) => {
+      batches.push([entries.length, missed])
+      is(restarted, false)
+      return new Promise<void>((resolve) => {
+        release = resolve
+      })
+    })
+    await add(replica, 11)
+    release()
+    await waitUntil(() => batches.length === 2, 'the second batch')
+    equal(batches, [
+      [1, 0],
+      [10, 0],
+    ])
+    await add(replica, 40)
+    release()
+    await waitUntil(() => batches.length === 3, 'the third batch')
+    const [entries, missed] = batches[2] ?? [0, 0]
+    ok(entries >= 14 && entries <= 16)
+    is(entries + missed, 40)
+    stop()
+    release()
+    await add(replica, 1)
+    is(batches.length, 3)
+  }),
+)
+
+test(
+  'a reader that has ended is freed, even if no further entry is applied',
+  onOneNode(async (cluster) => {
+    const replica = await cluster.open(1, { history })
+    await replica.ready()
+    const follow = (ends: boolean): WeakRef<object> => {
+      const listener = (): void => {}
+      const stop = replica.history.follow(listener)
+      if (ends) queueMicrotask(stop)
+      return new WeakRef(listener)
+    }
+    const [ended, open] = [follow(true), follow(false)]
+    await turn()
+    collectGarbage()
+    equal([ended.deref() === undefined, open.deref() === undefined], [true, false])
+  }),
+)
+
+test(
+  'a replica without a history says how to get one',
+  onOneNode(async (cluster) => {
+    const replica = await cluster.open(1)
+    throws(() => replica.history, /open the replica with the option history/)
+  }),
+)
+
+test.run()
