@@ -60,6 +60,24 @@ test('every link to a heading leads to an existing heading', () => {
 
 const read = (path: string): string => readFileSync(join(root, path), 'utf8')
 
+test('each test that SECURITY.md names exists', () => {
+  const links = [...read('SECURITY.md').matchAll(/\]\((\S+\.ts)(?: "([^"]+)")?\)/g)]
+  const broken = links.filter(([, file = '', name]) => name === undefined || !read(file).includes(name))
+  ok(links.length > 0)
+  equal(
+    broken.map(([link]) => link),
+    [],
+  )
+})
+
+test('each rule of docs/calls.md that the code cites exists', () => {
+  const rules = read('docs/calls.md')
+  const broken = filesWith('.ts').flatMap(({ path, text }) =>
+    (text.match(/\bC\d\.\d+\b/g) ?? []).filter((rule) => !rules.includes(`**${rule} `)).map((rule) => `${path}: ${rule}`),
+  )
+  equal(broken, [])
+})
+
 test('the reference pages are up to date', async () => {
   for (const [path, text] of await generateReference())
     ok(read(path) === text, `${path} is out of date. Run: npm run docs -- --reference`)

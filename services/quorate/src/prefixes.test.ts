@@ -93,6 +93,17 @@ test('only an operator without prefixes may create a job that runs a command or 
   }
 })
 
+test('a client may start a job, but neither change it nor read the log', async () => {
+  const authorization = `Bearer ${await group.createToken('starter', { role: 'client' })}`
+  const job = 'started'
+  await putJob('root', job, { handler: 'none' })
+  const statusOf = async (url: string, payload: object): Promise<number> =>
+    (await group.node(1).app.inject({ method: 'POST', url, headers: { authorization }, payload })).statusCode
+  is(await statusOf('/commands/jobs/run', { job }), 200)
+  for (const name of ['put', 'delete', 'pause']) is(await statusOf(`/commands/jobs/${name}`, { job }), 403, name)
+  for (const kind of ['queries', 'watches']) is(await statusOf(`/${kind}/admin/log`, {}), 403, kind)
+})
+
 test('a job may follow all others only if its author sees them all', async () => {
   const alert = { handler: 'app/h', after: '*', on: 'broken' }
   is((await putJob('ann', 'app/alert', alert)).status, 403)
