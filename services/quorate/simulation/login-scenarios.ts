@@ -147,6 +147,17 @@ export const loginScenarios: Readonly<Record<string, () => Promise<void>>> = {
     assert.deepEqual([ann.read(), bob.read(), bob.snapshots.length], ['unauthorized', ['bob/1'], 2])
   }),
 
+  'a user cannot delay a ban with a backlog of costly calls': scenario(once, async (scene) => {
+    const { directory } = scene.builds
+    const options = { ...scene.options, token: createToken('ann'), responseTimeoutMs: 60_000 }
+    const mail = connect<Simulated>(options.urls, options).part('mail')
+    const calls = scene.act(() => Promise.allSettled(Array.from({ length: 160 }, () => mail.query.costly())))
+    await scene.cluster.clock.advance(1_000)
+    directory.orgs.set('ann', null)
+    const served = (await calls).filter(({ status }) => status === 'fulfilled').length
+    assert.ok(served > 0 && served * 200 < 15_000, `${served} calls were served`)
+  }),
+
   'a ban also closes a stream that is not read': scenario(
     bothChannels.map((each) => ({ ...each, node: { limits: { streamsPerClientMax: 1 } } })),
     async (scene) => {

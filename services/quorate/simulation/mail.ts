@@ -64,7 +64,7 @@ export const createMail = ({ authenticate }: Directory) =>
     machine,
     authenticate,
     commands: { send: 'client' },
-    queries: { keys },
+    queries: { keys, costly: () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 200) },
     watches: {
       letters: ({ letters }, _, caller) => letters.prefix(prefixOf(caller)),
       me: (_state, _, caller) => caller.name,

@@ -19,6 +19,7 @@ const notPlayed: Readonly<Record<string, string>> = {
   '/commands/admin/reportFenced': "It needs the policy votequorum, which the protocol's simulation plays",
   '/commands/store/import': needsEtcd,
   '/commands/store/checkImport': needsEtcd,
+  '/queries/mail/costly': 'It only overloads a node, for one scenario',
   '/commands/ledger/refuse': 'It is called, but fails on purpose',
   '/commands/ledger/addAndGive': 'It is called, but fails on purpose',
 }

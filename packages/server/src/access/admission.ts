@@ -170,8 +170,9 @@ export class Admission {
 
   #authenticateDue(): void {
     const { scheduler, log } = this.#options
+    // This stage comes first, so that a user's own backlog cannot delay a ban.
     for (const group of takeDue([...this.#open.values()].flatMap(({ login }) => login ?? [])))
-      scheduler.run(nameAdmitted(group[0].identity, undefined), 'begin', () => {
+      scheduler.run(nameAdmitted(group[0].identity, undefined), 'send', () => {
         authenticateAgain(group).catch((bug) => log.error(bug))
       })
   }
