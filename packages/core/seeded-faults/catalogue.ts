@@ -5,28 +5,11 @@
 
 import { faultsInEffects } from './effects.ts'
 import { faultsInEpochs } from './epochs.ts'
+import type { Change, FaultyRule } from './faulty-rule.ts'
 import { faultsInLoop } from './loop.ts'
 import { faultsInRounds } from './rounds.ts'
 import { faultsInMachine, faultsInTime } from './time.ts'
 import { faultsInVoters } from './voters.ts'
-
-/** Replaces a string that occurs once in a file. */
-export interface Change {
-  /** Path below `packages/core/src`. */
-  readonly file: string
-  readonly text: string
-  /** Default: the text is removed. */
-  readonly becomes?: string
-}
-
-export interface FaultyRule extends Change {
-  /** Number of the rule in docs/protocol.md. */
-  readonly rule: string
-  /** Behaviour of a replica with the fault. */
-  readonly fault: string
-  /** Further changes that the fault needs. */
-  readonly also?: Change | readonly Change[]
-}
 
 const catalogue = {
   ...faultsInRounds,

@@ -1,6 +1,6 @@
 // Seeded faults in the rules by which replicas perform effects (docs/protocol.md, section 14).
 
-import type { FaultyRule } from './catalogue.ts'
+import type { FaultyRule } from './faulty-rule.ts'
 
 export const faultsInEffects = {
   'effect-without-lease': {

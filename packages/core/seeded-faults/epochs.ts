@@ -1,6 +1,6 @@
 // Seeded faults in the rules that hold within an epoch (docs/protocol.md, mostly sections 7 to 12).
 
-import type { FaultyRule } from './catalogue.ts'
+import type { FaultyRule } from './faulty-rule.ts'
 
 export const faultsInEpochs = {
   // Acks and commit

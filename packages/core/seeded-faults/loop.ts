@@ -1,6 +1,6 @@
 // Faults in the event loop that the simulator cannot show: its machines take no time, and never diverge.
 
-import type { FaultyRule } from './catalogue.ts'
+import type { FaultyRule } from './faulty-rule.ts'
 
 export const faultsInLoop = {
   'no-pauses': {

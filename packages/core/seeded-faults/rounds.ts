@@ -1,6 +1,6 @@
 // Seeded faults in the rules by which members start an epoch (docs/protocol.md, mostly sections 2, 5 and 6).
 
-import type { FaultyRule } from './catalogue.ts'
+import type { FaultyRule } from './faulty-rule.ts'
 
 export const faultsInRounds = {
   'blank-counts': {

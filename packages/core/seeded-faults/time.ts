@@ -1,6 +1,6 @@
 // Seeded faults in the rules for time (docs/protocol.md, section 11) and for revisions (R10.7).
 
-import type { FaultyRule } from './catalogue.ts'
+import type { FaultyRule } from './faulty-rule.ts'
 
 export const faultsInTime = {
   'time-leaps': {

@@ -1,6 +1,6 @@
 // Seeded faults in the rules by which a group changes its voters (docs/protocol.md, "Changing the voters").
 
-import type { FaultyRule } from './catalogue.ts'
+import type { FaultyRule } from './faulty-rule.ts'
 
 export const faultsInVoters = {
   'voters-stored-late': {

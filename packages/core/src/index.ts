@@ -22,37 +22,35 @@ export {
 } from './machine/define/combine.ts'
 export { declareEvents, type EventDeclaration } from './machine/define/declare-events.ts'
 export {
-  type Commands,
   type DefinedMachine,
-  type DraftState,
   defineMachine,
-  type EffectsOf,
-  type EventOf,
-  type Machine,
   type MachineDefinition,
-  type MachineLimits,
-  type ReadonlyState,
   type Reducer,
-  type ReducerCommands,
-  type StateOf,
 } from './machine/define/define-machine.ts'
 export type { Schema } from './machine/define/input-schemas.ts'
+export type { MachineLimits } from './machine/define/limits.ts'
+export type {
+  Commands,
+  DraftState,
+  EffectsOf,
+  EventOf,
+  Machine,
+  ReadonlyState,
+  ReducerCommands,
+  StateOf,
+} from './machine/define/machine.ts'
 export type { Draft, DraftObject, Immutable } from './machine/define/mutability.ts'
 export { estimateTimerBytes, shareMemory } from './machine/define/quotas.ts'
 export { isRejection, type RejectionCodeOf, type ReservedRejectionCode } from './machine/define/rejections.ts'
 export type {
   MergedSettings,
+  ResetSetting,
   SettingField,
   SettingsSchema,
   SettingValue,
   SettingValues,
 } from './machine/define/settings/schema.ts'
-export type {
-  ResetSetting,
-  SettingsOf,
-  WithSettings,
-  WithSettingsCommand,
-} from './machine/define/settings/settings.ts'
+export type { SettingsOf, WithSettings, WithSettingsCommand } from './machine/define/settings/settings.ts'
 export type { Reusable } from './machine/define/successor.ts'
 export type { EffectDefinition, EffectRules, EffectWork } from './machine/effects/definitions.ts'
 export type { EffectOutcome } from './machine/effects/effects.ts'
@@ -105,7 +103,7 @@ export type { Conflict, Evidence, Obstacle } from './protocol/output.ts'
 export type { CallOptions, SubmitOptions } from './replica/calls/call-options.ts'
 export { checkSignalOption } from './replica/calls/call-options.ts'
 export type { Metadata } from './replica/calls/metadata.ts'
-export type { SettingReset, SettingsSection } from './replica/calls/settings.ts'
+export type { SettingsSection } from './replica/calls/settings.ts'
 export type { Overload } from './replica/calls/submissions.ts'
 export type { EffectAttempt, EffectLease } from './replica/effects/attempt.ts'
 export type { Term } from './replica/effects/leadership.ts'
@@ -130,14 +128,20 @@ export type {
   EmittedStream,
   EventSource,
   Leader,
-  LeadingFailed,
-  MachineFailed,
   ReplicaEventMap,
   ReplicaEventName,
-  SignalIgnored,
-  VoteHeld,
-  Warning,
 } from './replica/reports/events.ts'
 export type { InspectedEntry, Inspection } from './replica/reports/inspection.ts'
 export type { ReplicaStatus } from './replica/reports/status.ts'
-export type { SilentDisk, SlowConsumer, SlowFunction, VotersDiffer } from './replica/reports/supervision.ts'
+export type {
+  LeadingFailed,
+  MachineFailed,
+  SettingReset,
+  SignalIgnored,
+  SilentDisk,
+  SlowConsumer,
+  SlowFunction,
+  VoteHeld,
+  VotersDiffer,
+  Warning,
+} from './replica/reports/warnings.ts'

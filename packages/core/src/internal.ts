@@ -1,7 +1,7 @@
 // Exports of `@quorate/core/internal`: what only our own packages need. Any release may change them.
 
-export { defaultMachineLimits } from './machine/define/define-machine.ts'
 export { parseInput } from './machine/define/input-schemas.ts'
+export { defaultMachineLimits } from './machine/define/limits.ts'
 export { SettingsSchema } from './machine/define/settings/schema.ts'
 export { runGuarded } from './machine/determinism/guard.ts'
 export { recordReads } from './machine/history/reads/read-set.ts'

@@ -13,7 +13,8 @@ export { DiskImage } from './in-process/memory-storage.ts'
 export { formRing, type Packet, Ring } from './in-process/ring.ts'
 export { searchCron } from './machine/cron/cron.ts'
 export { ChunkDecoder } from './machine/data/chunk-decoder.ts'
-export { defineMachine, type Machine } from './machine/define/define-machine.ts'
+export { defineMachine } from './machine/define/define-machine.ts'
+export type { Machine } from './machine/define/machine.ts'
 export { isMachine, listVersions, lowestVersion } from './machine/define/versions.ts'
 export { MachineView, type ParsedCommand } from './machine/history/machine-view.ts'
 export { withCaller } from './machine/run/caller.ts'
@@ -43,10 +44,6 @@ export { findConflict } from './protocol/round/strangers.ts'
 export { awaitsVote, handOverOf } from './protocol/round/votequorum.ts'
 export type { State } from './protocol/state.ts'
 export { commandFailed } from './replica/calls/call-errors.ts'
-export {
-  Loop,
-  type LoopEngineOptions,
-  type LoopListener,
-  type LoopStorage,
-} from './replica/loop/loop.ts'
+export { Loop, type LoopEngineOptions, type LoopListener } from './replica/loop/loop.ts'
+export type { LoopStorage } from './replica/loop/loop-storage.ts'
 export { machineVersions } from './replica/stored/stored-state.ts'

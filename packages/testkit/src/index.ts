@@ -69,12 +69,11 @@ export {
   simulate,
 } from './simulate/replicas/simulate.ts'
 export type { Plan } from './simulate/run.ts'
-export type { FaultPlan, FaultWeights } from './simulate/world/faults.ts'
+export type { FaultPlan, FaultWeights } from './simulate/world/fault-plan.ts'
 export type { Random } from './simulate/world/random.ts'
 export type { VirtualClock } from './virtual/clock.ts'
 export { VirtualCluster, type VirtualClusterOptions, type VirtualPorts } from './virtual/cluster.ts'
 export type { VirtualProcess } from './virtual/process.ts'
-export type { ServiceFault } from './virtual/service/faults.ts'
 export type {
   Acting,
   CausedFault,
@@ -82,6 +81,7 @@ export type {
   SimulatedRun,
   SimulateServiceOptions,
 } from './virtual/service/options.ts'
+export type { ServiceFault } from './virtual/service/plan.ts'
 export type { ServiceCluster } from './virtual/service/service-cluster.ts'
 export { simulateService } from './virtual/service/simulate-service.ts'
 export type { AppliedCommand } from './virtual/service/transcript.ts'

@@ -8,7 +8,7 @@ export { drawSetting, type SettingChoice } from './simulate/replicas/setting.ts'
 export type { Shrunk } from './simulate/run.ts'
 export { runJobs, serveJobs } from './simulate/workers.ts'
 export type { DiskLife } from './simulate/world/disk.ts'
-export { denseFaults } from './simulate/world/faults.ts'
+export { denseFaults } from './simulate/world/fault-plan.ts'
 export { Random } from './simulate/world/random.ts'
 export { VirtualClock } from './virtual/clock.ts'
 export {

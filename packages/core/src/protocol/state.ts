@@ -25,7 +25,6 @@ import type { Force, VoterChange } from './input.ts'
 import { Log, type LogStart } from './log.ts'
 import type { Obstacle, Output } from './output.ts'
 import { Random } from './random.ts'
-import type { Claim } from './round/strangers.ts'
 
 export interface ViewState {
   /** Sorted by node id, then by pid. */
@@ -75,6 +74,12 @@ export interface PrepareResponse {
   readonly atMs: number
   /** True if the sender does not vote in the new epoch, even if its node is in the voter set (R5.44, R5.45). */
   readonly isStandby?: boolean
+}
+
+/** The group and the voter set that a member names. */
+export interface Claim {
+  readonly group: GroupId | null
+  readonly voters: VoterSet
 }
 
 /** A round that this replica coordinates. */

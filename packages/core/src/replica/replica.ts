@@ -3,7 +3,7 @@
 import { failOnProblem, nodeidsProblem, unknownName } from '../check-options.ts'
 import { badOption, QuorateError } from '../errors.ts'
 import type { Parts } from '../machine/define/combine.ts'
-import type { Commands, EventOf, Machine, StateOf } from '../machine/define/define-machine.ts'
+import type { Commands, EventOf, Machine, StateOf } from '../machine/define/machine.ts'
 import { checkLabels } from '../machine/effects/labels.ts'
 import { History } from '../machine/history/history.ts'
 import type { MachineView } from '../machine/history/machine-view.ts'

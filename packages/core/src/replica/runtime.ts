@@ -40,13 +40,14 @@ import {
 import { type CallOptions, checkCallOptions, type SubmitOptions } from './calls/call-options.ts'
 import { Metadata } from './calls/metadata.ts'
 import { Reads } from './calls/reads.ts'
-import { describeReset } from './calls/settings.ts'
 import { Submissions } from './calls/submissions.ts'
 import { CronSearch } from './cron/search.ts'
 import { Leadership, leaderIn } from './effects/leadership.ts'
 import { EffectWorker } from './effects/worker.ts'
+import { Divergences } from './loop/divergence.ts'
 import { Inbox } from './loop/inbox.ts'
-import { Loop, type LoopEngineOptions, type LoopListener, type LoopStorage } from './loop/loop.ts'
+import { Loop, type LoopEngineOptions, type LoopListener } from './loop/loop.ts'
+import type { LoopStorage } from './loop/loop-storage.ts'
 import { Drains } from './members/drains.ts'
 import { handOver } from './members/hand-over.ts'
 import { Participation } from './members/participation.ts'
@@ -54,14 +55,9 @@ import { makeReport, Reporter } from './members/reporter.ts'
 import { VoterChanges } from './members/voter-changes.ts'
 import { changeBounds, changedNames, engineBounds, type Tunables, tuneBounds } from './open/change-bounds.ts'
 import { type CompleteOptions, completeForce, type ForceOrder } from './open/options.ts'
-import {
-  type Leader,
-  MachineEvents,
-  ReplicaEvents,
-  StateSubscriptions,
-  type Warning,
-} from './reports/events.ts'
-import { ConsumerWatch, DiskWatch, Divergences, SlowFunctions } from './reports/supervision.ts'
+import { type Leader, MachineEvents, ReplicaEvents, StateSubscriptions } from './reports/events.ts'
+import { ConsumerWatch, DiskWatch, SlowFunctions } from './reports/supervision.ts'
+import { describeReset, type Warning } from './reports/warnings.ts'
 import { archiveOnFirstWrite, machineVersions, protocolVersions } from './stored/stored-state.ts'
 
 /** The options of the replica, with what `openReplica` has opened so far. */

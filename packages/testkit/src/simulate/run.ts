@@ -3,7 +3,8 @@
 
 import { mixSeeds } from './world/random.ts'
 import type { Statistics, WorldEventKind } from './world/statistics.ts'
-import { World, type WorldOptions } from './world/world.ts'
+import { World } from './world/world.ts'
+import type { WorldOptions } from './world/world-options.ts'
 
 export interface Plan {
   /** Seed of 32 bits. */

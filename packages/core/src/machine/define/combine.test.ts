@@ -5,13 +5,14 @@ import { equal, is, ok, throws, unreachable } from 'uvu/assert'
 import { MemoryNetwork } from '../../in-process/memory-network.ts'
 import { MemoryDisk } from '../../in-process/memory-storage.ts'
 import { openReplica } from '../../replica/open/open-replica.ts'
-import type { Warning } from '../../replica/reports/events.ts'
+import type { Warning } from '../../replica/reports/warnings.ts'
 import type { EffectOutcome } from '../effects/effects.ts'
 import { incarnation, process, view } from '../machine.test-support.ts'
 import { ReplicatedState } from '../state/replicated-state.ts'
 import { Table } from '../tables/table.ts'
 import { combine, type Parts } from './combine.ts'
-import { defineMachine, type Machine } from './define-machine.ts'
+import { defineMachine } from './define-machine.ts'
+import type { Machine } from './machine.ts'
 
 const counter = defineMachine({
   name: 'counter',

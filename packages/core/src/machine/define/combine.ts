@@ -6,14 +6,11 @@
 
 import { failOnProblem, namesOf, unknownName } from '../../check-options.ts'
 import { badOption } from '../../errors.ts'
-import {
-  ApplicationState,
-  checkIsState,
-  type MachineFunctions,
-  type ReducerFunction,
-} from '../run/application-state.ts'
+import { ApplicationState, checkIsState } from '../run/application-state.ts'
 import { type EntryContext, type PartEvent, partPrefix } from '../run/context.ts'
-import type { EffectsOf, EventOf, Machine, MachineLimits, StateOf } from './define-machine.ts'
+import type { MachineFunctions, ReducerFunction } from '../run/machine-functions.ts'
+import type { MachineLimits } from './limits.ts'
+import type { EffectsOf, EventOf, Machine, StateOf } from './machine.ts'
 import type { RejectionCodeOf } from './rejections.ts'
 import { checkVersions, isMachine } from './versions.ts'
 

@@ -9,7 +9,8 @@ import { errorOf, same } from '../machine.test-support.ts'
 import type { PartEvent } from '../run/context.ts'
 import { combine } from './combine.ts'
 import { declareEvents } from './declare-events.ts'
-import { defineMachine, type EventOf } from './define-machine.ts'
+import { defineMachine } from './define-machine.ts'
+import type { EventOf } from './machine.ts'
 
 const empty = { version: 1, initial: () => ({}), reducers: {} }
 

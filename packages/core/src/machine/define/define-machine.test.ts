@@ -9,7 +9,8 @@ import type { EffectOutcome } from '../effects/effects.ts'
 import { errorOf, same } from '../machine.test-support.ts'
 import { ReplicatedState } from '../state/replicated-state.ts'
 import { type ReadonlyTable, Table } from '../tables/table.ts'
-import { type Commands, defineMachine, type EffectsOf, type StateOf } from './define-machine.ts'
+import { defineMachine } from './define-machine.ts'
+import type { Commands, EffectsOf, StateOf } from './machine.ts'
 
 const bank = defineMachine({
   name: 'bank',

@@ -4,19 +4,20 @@ import { badOption } from '../../errors.ts'
 import { forbidReturnedState } from '../determinism/returned-state.ts'
 import {
   type EffectDefinition,
-  type EffectRules,
   type EffectWork,
   effectFunctions,
   effectRules,
 } from '../effects/definitions.ts'
 import { isReserved } from '../effects/effects.ts'
-import { ApplicationState, type MachineFunctions, type ReducerFunction } from '../run/application-state.ts'
-import type { AnyEffects, AnyTimers, Context, InputOf } from '../run/context.ts'
+import { ApplicationState } from '../run/application-state.ts'
+import type { AnyEffects, AnyTimers, Context } from '../run/context.ts'
+import type { MachineFunctions, ReducerFunction } from '../run/machine-functions.ts'
 import type { MembershipChange } from '../state/sessions.ts'
-import type { ReadonlyTable, Table } from '../tables/table.ts'
 import { checkEvents, type EventDeclaration } from './declare-events.ts'
-import { type GivenInput, inputParser, type ParsedInput, type Schema } from './input-schemas.ts'
-import type { Draft, Immutable } from './mutability.ts'
+import { inputParser, type ParsedInput, type Schema } from './input-schemas.ts'
+import { completeLimits, type MachineLimits } from './limits.ts'
+import type { DraftState, Machine, ReadonlyState, ReducerCommands, StateOf } from './machine.ts'
+import type { Immutable } from './mutability.ts'
 import { checkRejections, forbidUndeclaredCodes, type ReservedRejectionCode } from './rejections.ts'
 import { SettingsSchema } from './settings/schema.ts'
 import {
@@ -391,137 +392,6 @@ type OwnContext<Timers, Effects, Event> = Context<
   NoInfer<Immutable<Event>>
 >
 
-/** Limits of a machine. They are part of the replicated state, so all replicas have the same ones. */
-export interface MachineLimits {
-  /** A process that is absent for longer than this loses its session. Milliseconds of cluster time. */
-  readonly sessionTimeoutMs: number
-  /** Maximum number of sessions. If there are more, the processes that have been absent longest lose theirs. */
-  readonly sessionsMax: number
-  /** Maximum number of commands that one process can have in flight. */
-  readonly openCommandsMax: number
-  /** Maximum number of timers. A command that schedules one more is rejected with `too-many-timers`. */
-  readonly timersMax: number
-  /** Maximum number of open effects. A command that starts one more is rejected with `too-many-effects`. */
-  readonly effectsMax: number
-  /** How long the group remembers an idempotency key without a deadline, in milliseconds of cluster time. */
-  readonly idempotencyKeyMs: number
-  /**
-   * Memory for the idempotency keys of one client and their outcomes. Beyond it, the client's new keys are rejected.
-   */
-  readonly idempotencyBytesMax: number
-  /** Maximum number of timers that fire in one entry. The others fire in the next entries. Default: no limit. */
-  readonly timersPerEntryMax?: number
-}
-
-/** The limits of a machine that defines none. */
-export const defaultMachineLimits: MachineLimits = {
-  sessionTimeoutMs: 60_000,
-  sessionsMax: 1_024,
-  openCommandsMax: 65_536,
-  timersMax: 100_000,
-  effectsMax: 100_000,
-  idempotencyKeyMs: 3_600_000,
-  idempotencyBytesMax: 128 * 1024 * 1024,
-}
-
-// `timersPerEntryMax` has no default. If a new build added one, its replicas would diverge from those of older builds,
-// which have no limit.
-const limitNames = [...Object.keys(defaultMachineLimits), 'timersPerEntryMax']
-
-/** A replicated state machine, made by `defineMachine` and run by `openReplica`. */
-export interface Machine<
-  State = unknown,
-  CommandTypes = unknown,
-  EffectTypes = unknown,
-  Event = unknown,
-  Code extends string = string,
-> {
-  readonly name: string
-  readonly version: number
-  /** The version before this one; `undefined` if the build cannot run it. */
-  readonly previous: Machine | undefined
-  readonly limits: MachineLimits
-  /** The schemas of the commands that have one. */
-  readonly inputs: ReadonlyMap<string, Schema>
-  /** Returns the input as the command's schema parses it. Throws `InvalidInput` if it does not fit. */
-  parseInput(command: string, input: unknown): unknown
-  readonly effects: ReadonlyMap<string, EffectRules>
-  /** The codes that the machine declares, and the reserved ones. `null` if it declares none, and so allows any code. */
-  readonly rejections: readonly Code[] | null
-  /** `null` if the machine declares no settings. In a combined machine, only the parts have settings. */
-  readonly settings: SettingsSchema | null
-  /** Only Quorate calls these. */
-  readonly functions: MachineFunctions
-  /**
-   * Returns a new state, which is empty until `begin` or `restore` fills it. It comes from the same copy of this package
-   * as the machine's tables, even if a tool with another copy has loaded the machine.
-   */
-  open(): ApplicationState
-  // These fields only carry types. A user's declarations could not name symbols as their keys.
-  readonly '~state'?: State
-  readonly '~commands'?: CommandTypes
-  readonly '~effects'?: EffectTypes
-  readonly '~event'?: Event
-}
-
-/** The type of `replica.state` for a machine: `StateOf<typeof counter>`. */
-export type StateOf<M> = M extends Machine<infer State, unknown> ? State : never
-
-/** The type of `replica.submit`: `Commands<typeof counter>['add']` is `(by: number) => Promise<number>`. */
-export type Commands<M> =
-  M extends Machine<infer _State, infer CommandTypes>
-    ? { readonly [Name in keyof CommandTypes]: Submit<CommandTypes[Name]> }
-    : never
-
-/** For each effect of a machine, the type of a function from the effect's input to its result. */
-export type EffectsOf<M> =
-  M extends Machine<infer _State, infer _Commands, infer EffectTypes> ? EffectTypes : never
-
-/** The type of the events that `replica.events()` yields. `unknown` if the machine has no `events`. */
-export type EventOf<M> =
-  M extends Machine<infer _State, infer _Commands, infer _Effects, infer Event> ? Event : never
-
-type Submit<Command> = Command extends (...input: infer Input) => infer Result
-  ? (...input: Input) => Promise<Awaited<Result>>
-  : never
-
-/** Reducers as their callers see them: functions from the input to the result. */
-export type ReducerCommands<All, Inputs = unknown> = {
-  readonly [Name in keyof All]: All[Name] extends (...args: infer Args) => infer Result
-    ? Name extends keyof Inputs
-      ? (...input: GivenInput<Inputs[Name]>) => Result
-      : (...input: InputOf<Args>) => Result
-    : never
-}
-
-/**
- * The type of a state in reducers, and so in their helpers: `Draft`, except that tables keep their type.
- *
- * ```ts
- * const initial = () => ({ seats: new Table<Seat>() })
- * const free = (state: DraftState<ReturnType<typeof initial>>, seat: string) => state.seats.delete(seat)
- * ```
- */
-export type DraftState<State> =
-  TableNames<State> extends never ? Draft<State> : { -readonly [Name in keyof State]: DraftPart<State[Name]> }
-
-/** The type of a state for readers: `Immutable`, with a `ReadonlyTable` for each table. Reducers can pass theirs. */
-export type ReadonlyState<State> =
-  TableNames<State> extends never
-    ? Immutable<State>
-    : { readonly [Name in keyof State]: ReadonlyPart<State[Name]> }
-
-type DraftPart<Part> = Part extends AnyTable ? Part : Draft<Part>
-type ReadonlyPart<Part> =
-  Part extends Table<infer Value, infer Keys> ? ReadonlyTable<Value, Keys> : Immutable<Part>
-
-type TableNames<State> = {
-  [Name in keyof State]-?: Extract<State[Name], AnyTable> extends never ? never : Name
-}[keyof State]
-
-// biome-ignore lint/suspicious/noExplicitAny: a table of any values.
-type AnyTable = Table<any>
-
 const definitionNames = namesOf<AnyDefinition>({
   name: true,
   version: true,
@@ -615,15 +485,4 @@ function checkReducer(what: string, reducer: unknown): void {
   if (typeof reducer !== 'function') badOption(`the ${what} must be a function (got ${inspect(reducer)})`)
   if (reducer.constructor.name !== 'Function')
     badOption(`the ${what} must be a plain, synchronous function. Do asynchronous work before submit`)
-}
-
-function completeLimits(limits: Partial<MachineLimits>): MachineLimits {
-  if (typeof limits !== 'object' || limits === null)
-    badOption(`limits must be an object such as { timersMax: 1000 } (got ${inspect(limits)})`)
-  failOnProblem('', unknownName(Object.keys(limits), limitNames, 'limits.'))
-  const complete = { ...defaultMachineLimits, ...limits }
-  for (const [name, value] of Object.entries(complete))
-    if (!Number.isSafeInteger(value) || value < 1)
-      badOption(`limits.${name} must be a positive integer (got ${inspect(value)})`)
-  return complete
 }

@@ -4,8 +4,8 @@
 import { inspect } from 'node:util'
 import { failOnProblem, unknownName } from '../../check-options.ts'
 import { badOption, QuorateError, Rejection } from '../../errors.ts'
-import type { ReducerFunction } from '../run/application-state.ts'
-import type { Machine } from './define-machine.ts'
+import type { ReducerFunction } from '../run/machine-functions.ts'
+import type { Machine } from './machine.ts'
 
 const reservedCodes = ['too-many-timers', 'too-many-effects', 'memory-full'] as const
 

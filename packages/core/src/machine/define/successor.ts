@@ -3,7 +3,7 @@
 import type { EffectWork } from '../effects/definitions.ts'
 import type { AnyEffects, AnyTimers, Context, InputOf } from '../run/context.ts'
 import type { ReadonlyTable, Table } from '../tables/table.ts'
-import type { DraftState, EffectsOf, EventOf, Machine, ReadonlyState, StateOf } from './define-machine.ts'
+import type { DraftState, EffectsOf, EventOf, Machine, ReadonlyState, StateOf } from './machine.ts'
 import type { Immutable } from './mutability.ts'
 
 /** The result of `migrate`: a state whose tables need no indexes, and may be those of the old state. */

@@ -8,7 +8,8 @@ import { encodeVariants } from '../run/commands.ts'
 import { ReplicatedState } from '../state/replicated-state.ts'
 import { Table } from '../tables/table.ts'
 import { declareEvents } from './declare-events.ts'
-import { type Commands, defineMachine, type Machine } from './define-machine.ts'
+import { defineMachine } from './define-machine.ts'
+import type { Commands, Machine } from './machine.ts'
 
 const own = incarnation(1)
 

@@ -11,7 +11,7 @@ import {
   newVersionAdvice,
 } from '../../model/versions.ts'
 import type { CombinedMachine } from './combine.ts'
-import type { Machine } from './define-machine.ts'
+import type { Machine } from './machine.ts'
 
 /** Returns the versions that a build with this machine can run, the oldest first. */
 export function listVersions(machine: Machine): readonly Machine[] {

@@ -4,7 +4,7 @@
 // The result alone does not show the mistake, because a query may return an object with the same names as the state. So
 // only reducers whose source spreads their first parameter are checked.
 
-import type { ReducerFunction } from '../run/application-state.ts'
+import type { ReducerFunction } from '../run/machine-functions.ts'
 import { isGuarded } from './guard.ts'
 
 /** Returns a reducer that fails under the guard if it returns a changed copy of the state. */

@@ -4,7 +4,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { QuorateError } from '../../errors.ts'
 import { partsOf } from '../define/combine.ts'
-import type { Machine } from '../define/define-machine.ts'
+import type { Machine } from '../define/machine.ts'
 import { findSettings } from '../define/settings/settings.ts'
 import { findVersion, listVersions, migratesFrom } from '../define/versions.ts'
 import type { InputVariant } from '../run/commands.ts'

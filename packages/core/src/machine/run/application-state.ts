@@ -16,12 +16,11 @@ import { freeze, isDraftable } from 'immer'
 import { QuorateError, Rejection } from '../../errors.ts'
 import { fingerprintOf } from '../data/fingerprint.ts'
 import { estimateBytes, estimateGrowth } from '../data/size.ts'
-import type { Machine } from '../define/define-machine.ts'
+import type { Machine } from '../define/machine.ts'
 import { isReservedCode } from '../define/rejections.ts'
-import type { ResetSetting } from '../define/settings/settings.ts'
+import type { ResetSetting } from '../define/settings/schema.ts'
 import { failOnViolation, isGuarded } from '../determinism/guard.ts'
 import { forbidWrites, registerMutables } from '../determinism/mutable-values.ts'
-import type { Placement } from '../effects/effects.ts'
 import type { MembershipChange } from '../state/sessions.ts'
 import { StateTables } from '../tables/state-tables.ts'
 import type { TableTree } from '../tables/table-tree.ts'
@@ -29,6 +28,7 @@ import type { CommandSource } from './commands.ts'
 import type { EntryContext } from './context.ts'
 import { createImmer } from './drafts.ts'
 import { isDeterministic, type Phase, readable } from './machine-failure.ts'
+import type { MachineFunctions, ReducerFunction } from './machine-functions.ts'
 import { ownCommands } from './own-commands.ts'
 import type { Pacer, Steps } from './pacer.ts'
 import {
@@ -44,28 +44,6 @@ const immer = createImmer({ autoFreeze: true })
 
 /** After this many bytes of commands, the fingerprint is updated. An update takes up to 10 ms. */
 const newBytesMax = 4 * 1024 * 1024
-
-export type ReducerFunction = (state: unknown, input: unknown, context: EntryContext) => unknown
-
-type MembershipFunction = (state: unknown, change: MembershipChange, context: EntryContext) => void
-
-/** The functions of one version of a machine. Their inputs come from the log, so they have no exact types. */
-export interface MachineFunctions {
-  readonly reducers: ReadonlyMap<string, ReducerFunction>
-  readonly timers: ReadonlyMap<string, ReducerFunction>
-  /** The `done` of each effect, as a reducer whose input is `[input, outcome]`. */
-  readonly effects: ReadonlyMap<string, ReducerFunction>
-  readonly placements: ReadonlyMap<string, (input: unknown) => Placement>
-  /** Whether this is a combined machine, whose state has one property for each part. */
-  readonly hasParts: boolean
-  initial(): unknown
-  /** The `onMembership` of each part, or of the machine. If one throws, the others still take effect. */
-  readonly onMembership: readonly MembershipFunction[]
-  /** Returns the state that replaces one of the previous version. Without this function, the state stays as it is. */
-  readonly migrate: ((old: unknown, context: EntryContext) => unknown) | undefined
-  /** Returns `state` with the settings of `old`, as far as this version accepts them. It reports the others. */
-  carrySettings(old: unknown, state: unknown, report: (reset: ResetSetting) => void): unknown
-}
 
 interface Batch {
   readonly commands: CommandSource

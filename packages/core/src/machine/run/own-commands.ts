@@ -17,8 +17,8 @@ import {
 import { checkLabels } from '../effects/labels.ts'
 import type { MetadataChange } from '../state/metadata.ts'
 import { type DrainOrder, type ProcessReport, waitMsMax } from '../state/nodes.ts'
-import type { ReducerFunction } from './application-state.ts'
 import type { EntryContext } from './context.ts'
+import type { ReducerFunction } from './machine-functions.ts'
 
 /** Maximum number of nodes that can be draining. No cluster has that many. */
 const nodesMax = 1_000

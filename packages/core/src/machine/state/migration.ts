@@ -2,8 +2,8 @@
 // state before it. So a trial has exactly the result of the switch, and the switch can reuse it (R5.43).
 
 import { badOption } from '../../errors.ts'
-import type { Machine } from '../define/define-machine.ts'
-import type { ResetSetting } from '../define/settings/settings.ts'
+import type { Machine } from '../define/machine.ts'
+import type { ResetSetting } from '../define/settings/schema.ts'
 import { findVersion } from '../define/versions.ts'
 import { runGuarded } from '../determinism/guard.ts'
 import { type Effects, isReserved } from '../effects/effects.ts'

@@ -13,7 +13,7 @@ import {
   type Process,
   type Role,
 } from '../../model/identity.ts'
-import type { MachineLimits } from '../define/define-machine.ts'
+import type { MachineLimits } from '../define/limits.ts'
 import type { CommandResponse } from '../run/responses.ts'
 
 /** A process that takes part in the group. */

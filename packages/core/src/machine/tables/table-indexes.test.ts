@@ -3,7 +3,8 @@
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { Rejection } from '../../errors.ts'
-import { defineMachine, type StateOf } from '../define/define-machine.ts'
+import { defineMachine } from '../define/define-machine.ts'
+import type { StateOf } from '../define/machine.ts'
 import {
   commands,
   errorOf,

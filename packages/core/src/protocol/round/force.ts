@@ -10,11 +10,11 @@ import { dropSnapshot } from '../donor.ts'
 import type { Force } from '../input.ts'
 import { Log } from '../log.ts'
 import { notify, type Obstacle } from '../output.ts'
-import type { State } from '../state.ts'
+import type { Claim, State } from '../state.ts'
 import { enterGroup, expectVoters, giveUpLog } from '../transitions.ts'
 import { absentVoters, candidatesOf, chooseLog, endOf, lastIndex, type Promised } from './choose-log.ts'
 import type { Attendance } from './primary.ts'
-import { type Claim, isLater } from './strangers.ts'
+import { isLater } from './strangers.ts'
 import { dropInstall, dropPartial, leaveEpoch } from './view.ts'
 
 /** Returns the end of the log that a forced round takes, or why it fails (R5.30). */

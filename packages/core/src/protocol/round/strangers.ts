@@ -3,20 +3,21 @@
 
 import { noBallot } from '../../model/ballot.ts'
 import { emptyChain } from '../../model/entry.ts'
-import { allVoters, type GroupId, sameGroup, sameVoters, unite, type VoterSet } from '../../model/group.ts'
+import { allVoters, type GroupId, sameGroup, sameVoters, unite } from '../../model/group.ts'
 import { type Process, sameMember } from '../../model/identity.ts'
 import { noVersions } from '../../model/versions.ts'
 import type { Install, Prepare, PromiseMessage, Refuse } from '../../wire/messages.ts'
 import { type Conflict, reportObstacle } from '../output.ts'
-import { memberKey, type PrepareResponse, type RoundState, type State, type ViewState } from '../state.ts'
+import {
+  type Claim,
+  memberKey,
+  type PrepareResponse,
+  type RoundState,
+  type State,
+  type ViewState,
+} from '../state.ts'
 import { areSiblings, replaces } from './generations.ts'
 import { explainSplit, isApart, isChoice } from './siblings.ts'
-
-/** The group and the voter set that a member names. */
-export interface Claim {
-  readonly group: GroupId | null
-  readonly voters: VoterSet
-}
 
 /** Whether a message speaks for another process than its sender (R4.8, cases 1 and 2). */
 export function isImpostor(

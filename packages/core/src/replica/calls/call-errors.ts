@@ -2,14 +2,15 @@
 
 import { inspect } from 'node:util'
 import { messageOf, type Outcome, QuorateError, Rejection } from '../../errors.ts'
-import type { Machine } from '../../machine/define/define-machine.ts'
+import type { Machine } from '../../machine/define/machine.ts'
 import { describeFunction, explain, type MachineFailure } from '../../machine/run/machine-failure.ts'
 import type { Index } from '../../model/entry.ts'
+import type { Member } from '../../model/identity.ts'
 import type { StoredDigest } from '../../model/storage-record.ts'
 import { newVersionAdvice, type Versions } from '../../model/versions.ts'
-import type { Participation } from '../members/participation.ts'
+import type { Obstacle } from '../../protocol/output.ts'
+import { divergencesMax, divergencesWithinMs } from '../loop/divergence.ts'
 import { describeObstacle, nodes } from '../reports/describe.ts'
-import { divergencesMax, divergencesWithinMs } from '../reports/supervision.ts'
 import type { GiveUpReason } from './call-options.ts'
 
 export function overloaded(count: number, bytes: number): QuorateError {
@@ -163,14 +164,21 @@ export function needlessForce(): QuorateError {
   )
 }
 
-export function noQuorum(participation: Participation): QuorateError {
+/** What a replica knows about why it takes no part in its group. */
+interface Standing {
+  readonly members: readonly Member[]
+  readonly obstacle: Obstacle | null
+  readonly catchingUp: { readonly from: Index; readonly to: Index } | null
+}
+
+export function noQuorum(standing: Standing): QuorateError {
   return new QuorateError(
     'NoQuorum',
-    `No quorum: ${whyNotPrimary(participation)}. replica.state still has the last known state`,
+    `No quorum: ${whyNotPrimary(standing)}. replica.state still has the last known state`,
   )
 }
 
-export function whyNotPrimary({ obstacle, members, catchingUp }: Participation): string {
+export function whyNotPrimary({ obstacle, members, catchingUp }: Standing): string {
   if (members.length === 0)
     return 'the local daemon is down, or has not reported any members yet. Check that it runs'
   if (catchingUp !== null)

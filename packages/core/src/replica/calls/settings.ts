@@ -1,10 +1,9 @@
 // `replica.settingsSections`: the settings of whichever version the group runs, for code that knows no particular machine.
 
-import { inspect } from 'node:util'
 import { partsOf } from '../../machine/define/combine.ts'
-import type { Machine } from '../../machine/define/define-machine.ts'
+import type { Machine } from '../../machine/define/machine.ts'
 import type { SettingsSchema, SettingValues } from '../../machine/define/settings/schema.ts'
-import { findSettings, type ResetSetting, settingsCommand } from '../../machine/define/settings/settings.ts'
+import { findSettings, settingsCommand } from '../../machine/define/settings/settings.ts'
 import { findVersion, listVersions } from '../../machine/define/versions.ts'
 import { MachineView } from '../../machine/history/machine-view.ts'
 import type { ReplicaRuntime } from '../runtime.ts'
@@ -29,18 +28,6 @@ export interface SettingsSection {
    * @throws {QuorateError} as `submit`; `VersionTooNew` if the group switches meanwhile
    */
   change(changes: SettingValues, call: Pick<CallOptions, 'deadlineMs'>): Promise<unknown>
-}
-
-/** The group has switched to a version that does not accept the value of a setting. The setting now has its default. */
-export interface SettingReset extends ResetSetting {
-  readonly notice: 'setting-reset'
-  readonly text: string
-}
-
-export function describeReset(reset: ResetSetting): SettingReset {
-  const { name, before, value, reason } = reset
-  const text = `The setting ${name} has returned to its default ${inspect(value)}, because the new version rejects ${inspect(before)}: ${reason}. Set another value if the default does not fit`
-  return { notice: 'setting-reset', ...reset, text }
 }
 
 const noValues: SettingValues = Object.freeze({})

@@ -1,7 +1,7 @@
 import { inspect } from 'node:util'
 import { failOnProblem, namesOf, unknownName } from '../../check-options.ts'
 import { badOption } from '../../errors.ts'
-import type { EffectsOf, Machine } from '../../machine/define/define-machine.ts'
+import type { EffectsOf, Machine } from '../../machine/define/machine.ts'
 import type { EffectRules } from '../../machine/effects/definitions.ts'
 import { concurrencyMax } from '../../machine/effects/effects.ts'
 import type { EffectAttempt, EffectHandler } from './attempt.ts'

@@ -23,7 +23,7 @@ import type { Incarnation } from '../../model/identity.ts'
 import type { CancelTimer, Clock } from '../../ports/clock.ts'
 import { leapMsMax } from '../../protocol/time.ts'
 import { leaseEnded } from '../calls/call-errors.ts'
-import type { SignalIgnored } from '../reports/events.ts'
+import type { SignalIgnored } from '../reports/warnings.ts'
 import { Attempt, type EffectHandler, endingMs, graceMs, unrecordable } from './attempt.ts'
 
 interface Assignment {

@@ -12,7 +12,7 @@ import type { Clock } from '../../ports/clock.ts'
 import { isDigestIndex } from '../../protocol/digests.ts'
 import type { AppliedInput, InputOf } from '../../protocol/input.ts'
 import { checkProtocolVersion, restoreStored } from '../stored/stored-state.ts'
-import type { LoadedState, Replayed } from './loop.ts'
+import type { LoadedState, Replayed } from './loop-storage.ts'
 import type { IncomingSnapshot } from './snapshots.ts'
 
 export class Applier {

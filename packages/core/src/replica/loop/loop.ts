@@ -3,8 +3,7 @@
 //
 // After a slice of the machine's work, the loop pauses: outputs and inputs wait until its owner resumes it (R7.8).
 
-import type { ChunkDecoder } from '../../machine/data/chunk-decoder.ts'
-import type { ResetSetting } from '../../machine/define/settings/settings.ts'
+import type { ResetSetting } from '../../machine/define/settings/schema.ts'
 import { isReadable } from '../../machine/run/commands.ts'
 import type { MachineFailure } from '../../machine/run/machine-failure.ts'
 import { Pacer, type SlowCall, type Steps } from '../../machine/run/pacer.ts'
@@ -13,13 +12,12 @@ import type { ReplicatedState } from '../../machine/state/replicated-state.ts'
 import type { Chain, EntryBody, Index } from '../../model/entry.ts'
 import type { Member } from '../../model/identity.ts'
 import { digestFormat } from '../../model/storage-record.ts'
-import type { AgreedVersions } from '../../model/versions.ts'
 import type { CancelTimer, Clock } from '../../ports/clock.ts'
-import type { StorageWrite, Stored } from '../../ports/storage.ts'
+import type { StorageWrite } from '../../ports/storage.ts'
 import type { Delivery, DirectDelivery, DirectEvent, TransportEvent, View } from '../../ports/transport.ts'
 import { owesDigest } from '../../protocol/digests.ts'
 import { Engine } from '../../protocol/engine.ts'
-import type { Input, InputOf } from '../../protocol/input.ts'
+import type { Input } from '../../protocol/input.ts'
 import type {
   ApplyOutput,
   Notice,
@@ -35,35 +33,9 @@ import type { Message } from '../../wire/messages.ts'
 import { snapshotFailed } from '../calls/call-errors.ts'
 import { archiveOnFirstWrite, storedState } from '../stored/stored-state.ts'
 import { Applier } from './apply.ts'
+import type { LoopStorage, Replayed } from './loop-storage.ts'
 import { Outbox } from './outbox.ts'
 import { Compaction, IncomingSnapshot, OutgoingSnapshot } from './snapshots.ts'
-
-/** The stored content whose snapshot has been read. */
-export interface LoadedState extends Omit<Stored, 'owner' | 'snapshot'> {
-  readonly snapshot: { readonly index: Index; readonly bytes: number; readonly decoder: ChunkDecoder } | null
-  /** The state after the committed entries. If it is missing, the loop applies these entries itself. */
-  readonly replayed?: Replayed
-  /** Why the replayed state cannot be migrated to the build's version, if it cannot. */
-  readonly migrationFailure?: MachineFailure | null
-}
-
-/** The machine's state at the last entry that is known to be committed, as `replay` returns it. */
-export interface Replayed {
-  readonly replicated: ReplicatedState
-  /** Versions at the snapshot. */
-  readonly versions: AgreedVersions
-  /** Size of the entries that were applied after the snapshot. */
-  readonly bytes: number
-  readonly digests: readonly InputOf<'digest'>[]
-  /** Index of the stored digest if the replay gave another state there (R13.6); otherwise `null`. */
-  readonly changedAt: Index | null
-}
-
-export interface LoopStorage {
-  /** The loaded state. The loop's constructor sets it to `null`, to free the RAM. */
-  stored: LoadedState | null
-  write(write: StorageWrite, done: (error?: Error) => void): void
-}
 
 export interface LoopPorts {
   readonly clock: Clock

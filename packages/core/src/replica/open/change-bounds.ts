@@ -3,7 +3,7 @@
 import { inspect } from 'node:util'
 import { failOnProblem, namesOf, unknownName } from '../../check-options.ts'
 import { badOption } from '../../errors.ts'
-import type { Machine } from '../../machine/define/define-machine.ts'
+import type { Machine } from '../../machine/define/machine.ts'
 import {
   defaultReplicaLimits,
   defaultReplicaTimeouts,

@@ -2,12 +2,12 @@
 // the group, and starts the runtime.
 
 import { QuorateError } from '../../errors.ts'
-import type { Machine } from '../../machine/define/define-machine.ts'
+import type { Machine } from '../../machine/define/machine.ts'
 import { MachineView } from '../../machine/history/machine-view.ts'
 import type { Storage } from '../../ports/storage.ts'
 import type { Channel, DirectEvent, FailureDetection, TransportEvent } from '../../ports/transport.ts'
 import { onAbort } from '../calls/call-options.ts'
-import type { LoopStorage } from '../loop/loop.ts'
+import type { LoopStorage } from '../loop/loop-storage.ts'
 import { Replica } from '../replica.ts'
 import { policyAdvice } from '../reports/describe.ts'
 import { ReplicaRuntime, type RuntimeOptions } from '../runtime.ts'

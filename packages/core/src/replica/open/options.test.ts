@@ -10,7 +10,7 @@ import { defineMachine } from '../../machine/define/define-machine.ts'
 import type { Storage } from '../../ports/storage.ts'
 import type { Transport } from '../../ports/transport.ts'
 import { type CounterReplica, counter, onCluster } from '../cluster.test-support.ts'
-import type { VotersDiffer } from '../reports/supervision.ts'
+import type { VotersDiffer } from '../reports/warnings.ts'
 import { openReplica } from './open-replica.ts'
 import type { ReplicaOptions } from './options.ts'
 

@@ -10,7 +10,7 @@ import {
   unknownName,
 } from '../../check-options.ts'
 import { badOption } from '../../errors.ts'
-import type { Machine } from '../../machine/define/define-machine.ts'
+import type { Machine } from '../../machine/define/machine.ts'
 import { defaultHistoryLimits, type HistoryLimits, HistoryLog } from '../../machine/history/history.ts'
 import { guardByDefault } from '../../machine/state/replicated-state.ts'
 import { checkGroupName, type QuorumPolicy, type VoterSet } from '../../model/group.ts'

@@ -2,7 +2,7 @@
 
 import { describeNames, newVersionAdvice } from '../../model/versions.ts'
 import type { Evidence, Obstacle, Unable } from '../../protocol/output.ts'
-import type { Warning } from './events.ts'
+import type { Warning } from './warnings.ts'
 
 /** The names of the commands that a hint may advise. */
 interface Commands {

@@ -11,14 +11,13 @@ import type { Index } from '../../model/entry.ts'
 import type { VoterSet } from '../../model/group.ts'
 import type { Departed, Member } from '../../model/identity.ts'
 import type { ReplicaBounds } from '../../model/limits-and-timeouts.ts'
-import type { Notice, Obstacle } from '../../protocol/output.ts'
+import type { Obstacle } from '../../protocol/output.ts'
 import { givenUp, notAFunction } from '../calls/call-errors.ts'
 import { checkCallOptions, onGiveUp, throwIfAborted } from '../calls/call-options.ts'
-import type { SettingReset } from '../calls/settings.ts'
 import type { BlockingWork } from '../loop/loop.ts'
 import { systemClock } from '../open/clock.ts'
 import { describeWarning } from './describe.ts'
-import type { SilentDisk, SlowConsumer, SlowFunction, VotersDiffer } from './supervision.ts'
+import type { Warning } from './warnings.ts'
 
 /** The replica that leads the group: see `replica.whileLeading`. */
 export interface Leader {
@@ -27,71 +26,6 @@ export interface Leader {
   readonly token: number
   /** Whether this replica is the leader. */
   readonly self: boolean
-}
-
-/** Something that an operator should look at. The replica continues. */
-export type Warning =
-  | Exclude<Notice, { readonly notice: 'adopted' | 'left' | 'obstacle' | 'catching-up' | 'restored' }>
-  /** With the policy `votequorum`, this replica has closed although other voters may wait for it (R5.44). */
-  | { readonly notice: 'hand-over-failed' }
-  | VotersDiffer
-  | VoteHeld
-  | SlowConsumer
-  | SlowFunction
-  | SilentDisk
-  | MachineFailed
-  | LeadingFailed
-  | SettingReset
-  | SignalIgnored
-
-/**
- * `openReplica` waits, because another replica holds this node's vote. `replica.on` cannot report this warning, because
- * the replica is not open yet. Subscribe to the diagnostics channel `quorate:warning` instead. Without subscribers
- * there, the warning becomes a process warning.
- */
-export interface VoteHeld {
-  readonly notice: 'vote-held'
-  /** The lock that the other replica holds. */
-  readonly lock: string
-}
-
-/**
- * A function of the machine threw an error, and no caller waits for its result. Its changes were undone on every
- * replica. A cron timer fires again at its next time. Any other timer has ended, and `done` of an effect is not called
- * again. While the trial of a migration fails, the group stays at its version.
- */
-export interface MachineFailed {
-  readonly notice: 'machine-failed'
-  /** The function that failed: a timer's function, `done` of an effect, `onMembership`, or `migrate`. */
-  readonly phase: 'timers' | 'effects' | 'membership' | 'migration'
-  /** Name of the function or effect. If a cron expression cannot be used, this is the key of its timer. */
-  readonly name: string
-  /** Index of the entry at which the function ran; for `migrate`, index of the last applied entry. */
-  readonly index: Index
-  readonly error: unknown
-  /** Explains what happened and what to do. */
-  readonly text: string
-}
-
-/**
- * A function given to `replica.whileLeading` threw an error, so this replica no longer leads. One second later, another
- * replica leads, or this one again if there is no other.
- */
-export interface LeadingFailed {
-  readonly notice: 'leading-failed'
-  readonly error: unknown
-  readonly text: string
-}
-
-/**
- * An effect's handler, or a function given to `replica.whileLeading`, still runs five seconds after its signal has fired.
- * The group no longer waits for it, so the same work may start again, even in this process.
- */
-export interface SignalIgnored {
-  readonly notice: 'signal-ignored'
-  /** Key of the effect; `null` for `whileLeading`. */
-  readonly key: string | null
-  readonly text: string
 }
 
 /** The progress of a transfer. */

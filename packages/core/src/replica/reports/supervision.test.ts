@@ -6,18 +6,10 @@ import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Clock } from '../../ports/clock.ts'
 import type { Consumer } from '../../ports/transport.ts'
-import type { LoopStorage } from '../loop/loop.ts'
-import {
-  ConsumerWatch,
-  checkEveryMs,
-  DiskWatch,
-  Divergences,
-  divergencesWithinMs,
-  queuedMax,
-  retryAfterMs,
-  type SlowConsumer,
-  silentMs,
-} from './supervision.ts'
+import { Divergences, divergencesWithinMs } from '../loop/divergence.ts'
+import type { LoopStorage } from '../loop/loop-storage.ts'
+import { ConsumerWatch, checkEveryMs, DiskWatch, queuedMax, retryAfterMs, silentMs } from './supervision.ts'
+import type { SlowConsumer } from './warnings.ts'
 
 const test = suite('supervision')
 

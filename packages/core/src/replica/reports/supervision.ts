@@ -1,5 +1,5 @@
 // Notices problems that cause no error on their own: a disk that does not respond, other processes of this node that
-// hang, slow reducers, and a state that diverges again and again.
+// hang, and slow reducers.
 
 import { channel as diagnosticsChannel } from 'node:diagnostics_channel'
 import { describeFunction } from '../../machine/run/machine-failure.ts'
@@ -7,16 +7,9 @@ import type { SlowCall } from '../../machine/run/pacer.ts'
 import type { Index } from '../../model/entry.ts'
 import type { CancelTimer, Clock } from '../../ports/clock.ts'
 import type { Channel, Consumer } from '../../ports/transport.ts'
-import type { LoopStorage } from '../loop/loop.ts'
+import type { LoopStorage } from '../loop/loop-storage.ts'
 import type { EventSource } from './events.ts'
-
-/** Writes are in flight, and none has finished for `forMs`. After a write has finished, this can be reported again. */
-export interface SilentDisk {
-  readonly notice: 'silent-disk'
-  readonly forMs: number
-  /** Explains what happened and what to do. */
-  readonly text: string
-}
+import type { SilentDisk, SlowConsumer, SlowFunction } from './warnings.ts'
 
 /** A disk counts as silent if no write finishes for this long. */
 export const silentMs = 10_000
@@ -203,16 +196,6 @@ function judge(consumer: Consumer, before: Judgement | undefined): Judgement {
   return { consumer, growths, isSlow: before.isSlow || growths >= growthsMin }
 }
 
-/**
- * Another process of this node leaves more and more messages unread, which the daemon keeps in RAM without a limit.
- * After the process has caught up, this can be reported again.
- */
-export interface SlowConsumer extends Consumer {
-  readonly notice: 'slow-consumer'
-  /** Explains what happened and what to do. */
-  readonly text: string
-}
-
 function slowConsumer(consumer: Consumer): SlowConsumer {
   const { pid, name, queued } = consumer
   const text =
@@ -220,15 +203,6 @@ function slowConsumer(consumer: Consumer): SlowConsumer {
     "The node's daemon keeps them in RAM. Other processes are not slowed down. Kill this process, or " +
     'let its service manager kill it when it hangs (WatchdogSec= of systemd)'
   return { notice: 'slow-consumer', ...consumer, text }
-}
-
-/** A function of the machine has blocked the event loop for a second or more. Each is reported at most once a minute. */
-export interface SlowFunction extends SlowCall {
-  readonly notice: 'slow-function'
-  /** Index of the entry at which the function ran. */
-  readonly index: Index
-  /** Explains what happened and what to do. */
-  readonly text: string
 }
 
 const repeatMs = 60_000
@@ -254,42 +228,4 @@ export class SlowFunctions {
       'the whole group waits. Split its work into several commands, or move it into an effect'
     this.#warn({ notice: 'slow-function', ...call, index, text })
   }
-}
-
-/** The replica stops at this number of divergences within `divergencesWithinMs`. */
-export const divergencesMax = 3
-export const divergencesWithinMs: number = 10 * 60_000
-
-/**
- * Counts how often this replica's state differed from that of a majority. Starting over repairs an accident, but not a
- * bug in the machine or a fault of this node.
- */
-export class Divergences {
-  readonly #clock: Clock
-  readonly #atMs: number[] = []
-
-  constructor(clock: Clock) {
-    this.#clock = clock
-  }
-
-  get count(): number {
-    return this.#atMs.length
-  }
-
-  /** Counts a divergence. Returns whether the replica may start over. */
-  record(): boolean {
-    const nowMs = this.#clock.monotonicMs()
-    this.#atMs.push(nowMs)
-    const first = this.#atMs.at(-divergencesMax)
-    return first === undefined || nowMs - first > divergencesWithinMs
-  }
-}
-
-/** The group's voters differed from the configured ones when this replica first took part (R3.4, R3.5). */
-export interface VotersDiffer {
-  readonly notice: 'voters-differ'
-  /** The group's voters. */
-  readonly voters: readonly number[]
-  /** The option `voters`, or the nodes of the cluster's configuration when the replica was opened. */
-  readonly configured: readonly number[]
 }

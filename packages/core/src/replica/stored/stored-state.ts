@@ -3,7 +3,7 @@
 import { setImmediate as turn } from 'node:timers/promises'
 import { QuorateError } from '../../errors.ts'
 import { ChunkDecoder } from '../../machine/data/chunk-decoder.ts'
-import type { Machine } from '../../machine/define/define-machine.ts'
+import type { Machine } from '../../machine/define/machine.ts'
 import { checkNames, listNames, listVersions, lowestVersion } from '../../machine/define/versions.ts'
 import { checkVersion } from '../../machine/state/group-state.ts'
 import type { ReplicatedState } from '../../machine/state/replicated-state.ts'
@@ -13,7 +13,7 @@ import type { Storage, StorageOwner, Stored } from '../../ports/storage.ts'
 import type { StoredState } from '../../protocol/state.ts'
 import { isView } from '../../wire/entry-bytes.ts'
 import type { MachineVersions } from '../../wire/messages.ts'
-import type { LoadedState, LoopStorage } from '../loop/loop.ts'
+import type { LoadedState, LoopStorage } from '../loop/loop-storage.ts'
 import { fail } from '../open/options.ts'
 
 /** Returns `storage` for the loop. Adds the owner to each write that fills an empty storage or archives the old content. */

@@ -9,7 +9,7 @@ import {
   sameVoters,
 } from '@quorate/core/simulation'
 import { Statistics, type WorldEventKind } from '../world/statistics.ts'
-import type { Step } from './replica.ts'
+import type { Step } from './step.ts'
 
 type Message = Extract<Output, { type: 'send' }>['message']
 

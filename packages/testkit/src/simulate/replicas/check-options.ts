@@ -10,7 +10,7 @@ import {
   MachineView,
   unknownName,
 } from '@quorate/core/simulation'
-import { denseFaults } from '../world/faults.ts'
+import { denseFaults } from '../world/fault-plan.ts'
 import type { AnySimulateOptions } from './simulate.ts'
 
 /** The options that are whole numbers, with their lowest values. */

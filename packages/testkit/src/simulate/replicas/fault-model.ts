@@ -9,7 +9,7 @@ import {
   type Output,
   type VoterSet,
 } from '@quorate/core/simulation'
-import type { Step } from './replica.ts'
+import type { Step } from './step.ts'
 
 type Install = Extract<Extract<Output, { type: 'send' }>['message'], { type: 'install' }>
 

@@ -3,7 +3,7 @@
 import type { Loop, Machine } from '@quorate/core/simulation'
 import { type Plan, type RunOptions, type RunResult, runPlan, wholePlan } from '../run.ts'
 import { RejectedWrite } from '../world/disk.ts'
-import type { FaultPlan } from '../world/faults.ts'
+import type { FaultPlan } from '../world/fault-plan.ts'
 import type { Statistics } from '../world/statistics.ts'
 import type { ReplicaEventKind } from './census.ts'
 import { manage, stopLeaving } from './cluster-manager.ts'

@@ -4,21 +4,19 @@
 import type { QuorateError } from '@quorate/core'
 import type { DirectEvent, StorageWrite, TransportEvent } from '@quorate/core/ports'
 import {
-  type Ballot,
   type CommandOutcome,
   encodeVariants,
   type Index,
-  type Input,
   type InputVariant,
   type Loop,
   type LoopListener,
   type MachineFailure,
   type Notice,
-  type Output,
   type State,
 } from '@quorate/core/simulation'
 import type { Place, Subject } from '../world/process.ts'
 import { engineOptions, type Group } from './group.ts'
+import type { Step } from './step.ts'
 import { Violation } from './violation.ts'
 
 export class Replica implements Subject, LoopListener {
@@ -261,26 +259,6 @@ export interface Submitted {
 interface Command extends Submitted {
   readonly respond: (outcome: Outcome) => void
   number: number | undefined
-}
-
-/** Values of the state before a step. Checks compare them with the state after the step. */
-export interface Before
-  extends Pick<
-    State,
-    'active' | 'adoptions' | 'blank' | 'group' | 'voters' | 'sawCommit' | 'promised' | 'certain' | 'possible'
-  > {
-  readonly epoch: Ballot
-  readonly last: Index
-  /** True if linearizable reads are open. */
-  readonly hasOpenReads: boolean
-}
-
-export interface Step {
-  readonly nodeid: number
-  readonly before: Before
-  readonly input: Input
-  readonly state: State
-  readonly outputs: readonly Output[]
 }
 
 /** Calls `look` after each step of the loop's engine. */

@@ -4,7 +4,7 @@
 import type { ReplicaLimits } from '@quorate/core'
 import { defaultReplicaLimits, defaultReplicaTimeouts } from '@quorate/core/internal'
 import { defineMachine, type Loop, type State } from '@quorate/core/simulation'
-import { denseFaults } from '../world/faults.ts'
+import { denseFaults } from '../world/fault-plan.ts'
 import type { SlowPart } from '../world/node.ts'
 import type { Place } from '../world/process.ts'
 import { mixSeeds } from '../world/random.ts'

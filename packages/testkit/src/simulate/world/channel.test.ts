@@ -7,7 +7,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { Channel } from './channel.ts'
 import { Environment } from './environment.ts'
-import { denseFaults, drawTraits } from './faults.ts'
+import { denseFaults, drawTraits } from './fault-plan.ts'
 
 const [one, two, three]: [Member, Member, Member] = [member(1), member(2), member(3)]
 

@@ -5,7 +5,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { Disk, type DiskLife } from './disk.ts'
 import { Environment } from './environment.ts'
-import { denseFaults, drawTraits } from './faults.ts'
+import { denseFaults, drawTraits } from './fault-plan.ts'
 
 /** Returns a disk with `count` submitted writes, and their outcomes. */
 function diskWith(

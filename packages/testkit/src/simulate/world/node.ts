@@ -7,7 +7,7 @@ import { Disk } from './disk.ts'
 import type { Environment } from './environment.ts'
 import { Process } from './process.ts'
 import { mixSeeds, Random } from './random.ts'
-import type { WorldOptions } from './world.ts'
+import type { WorldOptions } from './world-options.ts'
 
 export type SlowPart = 'disk' | 'process'
 

@@ -6,7 +6,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { type NumberedRun, playNumbered } from '../numbered.test-support.ts'
 import type { RunOptions } from '../run.ts'
-import { denseFaults } from './faults.ts'
+import { denseFaults } from './fault-plan.ts'
 import { Statistics, worldEventKinds } from './statistics.ts'
 
 const seeds = process.env['QUORATE_TEST_ALL'] === '1' ? 2000 : 400

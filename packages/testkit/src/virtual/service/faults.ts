@@ -3,6 +3,7 @@
 import type { Service } from '@quorate/server'
 import type { Random } from '../../simulate/world/random.ts'
 import type { VirtualProcess } from '../process.ts'
+import type { ServiceFault } from './plan.ts'
 import { RunFailure } from './report.ts'
 import type { ServiceCluster } from './service-cluster.ts'
 
@@ -47,28 +48,6 @@ const onConnections = (
     for (const socket of cluster.listConnections(client)) if (!random.oneIn(4)) cause(socket, context)
   },
 })
-
-export type ServiceFault =
-  | 'crash'
-  | 'restart'
-  | 'pause'
-  | 'power-loss'
-  | 'slow-disk'
-  | 'lost-disk'
-  | 'drain'
-  | 'voters'
-  | 'partition'
-  | 'daemon-pause'
-  | 'stall'
-  | 'burst'
-  | 'upgrade'
-  | 'reset'
-  | 'silence'
-  | 'delay'
-  | 'proxy-errors'
-  | 'proxy-losses'
-  | 'client-pause'
-  | 'long-client-pause'
 
 export const faults: Readonly<Record<ServiceFault, Fault>> = {
   /** SIGKILL for a node. */

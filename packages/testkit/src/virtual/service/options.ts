@@ -4,7 +4,7 @@ import type { ClientOptions, Connection, TypedService } from '@quorate/client'
 import type { StateOf } from '@quorate/core'
 import type { Identity, Service } from '@quorate/server'
 import type { Random } from '../../simulate/world/random.ts'
-import type { ServiceFault } from './faults.ts'
+import type { ServiceFault } from './plan.ts'
 import type { ServiceCluster, ServiceClusterOptions } from './service-cluster.ts'
 import type { AppliedCommand } from './transcript.ts'
 

@@ -5,7 +5,27 @@
 // played by calling that function again. It passes only the seed on to `simulateService`, and the plan takes a global
 // variable. That also reaches a bundle with its own copy of this package.
 
-import type { ServiceFault } from './faults.ts'
+export type ServiceFault =
+  | 'crash'
+  | 'restart'
+  | 'pause'
+  | 'power-loss'
+  | 'slow-disk'
+  | 'lost-disk'
+  | 'drain'
+  | 'voters'
+  | 'partition'
+  | 'daemon-pause'
+  | 'stall'
+  | 'burst'
+  | 'upgrade'
+  | 'reset'
+  | 'silence'
+  | 'delay'
+  | 'proxy-errors'
+  | 'proxy-losses'
+  | 'client-pause'
+  | 'long-client-pause'
 
 export interface PlannedFault {
   readonly name: ServiceFault

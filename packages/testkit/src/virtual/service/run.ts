@@ -6,7 +6,7 @@ import type { SimulationResult } from '../../simulate/replicas/simulate.ts'
 import { mixSeeds, Random } from '../../simulate/world/random.ts'
 import type { VirtualProcess } from '../process.ts'
 import { fastForward } from './fast-forward.ts'
-import { faults, type ServiceFault } from './faults.ts'
+import { faults } from './faults.ts'
 import type { Observer } from './observer.ts'
 import type {
   Acting,
@@ -17,7 +17,7 @@ import type {
   SimulateServiceOptions,
 } from './options.ts'
 import { Outcomes } from './outcomes.ts'
-import type { PlannedFault, RunPlan } from './plan.ts'
+import type { PlannedFault, RunPlan, ServiceFault } from './plan.ts'
 import { type Moment, RunFailure } from './report.ts'
 import { type ServiceCluster, ways } from './service-cluster.ts'
 import type { AppliedCommand } from './transcript.ts'

@@ -41,6 +41,16 @@ type Validation =
   | { readonly values: SettingValues; readonly issues?: undefined }
   | { readonly issues: readonly Issue[] }
 
+/** A setting that has returned to its default, because a new version does not accept its value. */
+export interface ResetSetting {
+  /** `NAME`, or `PART.NAME` in a combined machine. */
+  readonly name: string
+  readonly before: SettingValue
+  readonly value: SettingValue
+  /** The message of the new schema. */
+  readonly reason: string
+}
+
 /** The `settings` of one version of a machine. */
 export class SettingsSchema {
   /** The schema that the machine has declared. */

@@ -8,8 +8,8 @@ import { inspect, isDeepStrictEqual } from 'node:util'
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { badOption, Rejection } from '../../../errors.ts'
 import { hasFields } from '../../history/reads/read-set.ts'
-import type { MachineFunctions, ReducerFunction } from '../../run/application-state.ts'
 import type { EntryContext } from '../../run/context.ts'
+import type { MachineFunctions, ReducerFunction } from '../../run/machine-functions.ts'
 import { unwrapIfUnchanged } from '../../run/state-check.ts'
 import type { Schema } from '../input-schemas.ts'
 import type { SettingsSchema, SettingValue, SettingValues } from './schema.ts'
@@ -44,16 +44,6 @@ export type WithSettingsCommand<Commands, Declared> = [Declared] extends [Schema
       ) => void
     }
   : Commands
-
-/** A setting that has returned to its default, because a new version does not accept its value. */
-export interface ResetSetting {
-  /** `NAME`, or `PART.NAME` in a combined machine. */
-  readonly name: string
-  readonly before: SettingValue
-  readonly value: SettingValue
-  /** The message of the new schema. */
-  readonly reason: string
-}
 
 /** Returns the settings in a state, or in a draft; `undefined` if it has none. */
 export const findSettings = (state: unknown): SettingValues | undefined =>

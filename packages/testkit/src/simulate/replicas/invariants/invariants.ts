@@ -2,8 +2,9 @@
 // `Violation`. I7 is checked at the end of a run (progress.ts), and I5 and I6 when clients receive responses.
 
 import type { Chain, EntryBody, Index, Notice, Output, State } from '@quorate/core/simulation'
-import type { Group } from '../group.ts'
-import type { Step } from '../replica.ts'
+import type { Census } from '../census.ts'
+import type { Setting } from '../setting.ts'
+import type { Step } from '../step.ts'
 import { Violation } from '../violation.ts'
 import { Generations } from './generations.ts'
 import { Memory } from './memory.ts'
@@ -21,7 +22,7 @@ export class Invariants {
   readonly #memory: Memory
   readonly #impossible: ReadonlySet<string>
 
-  constructor({ setting, census }: Group) {
+  constructor({ setting, census }: { readonly setting: Setting; readonly census: Census }) {
     const { upgrade, strangers } = setting
     const possible = [...(upgrade ? ['version'] : []), ...(strangers > 0 ? ['groups'] : [])]
     this.#impossible = new Set(forbiddenObstacles.filter((reason) => !possible.includes(reason)))

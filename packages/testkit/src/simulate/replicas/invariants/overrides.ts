@@ -2,7 +2,7 @@
 // themselves, and does not trust what the generations record (R5.50).
 
 import { noBallot, type State } from '@quorate/core/simulation'
-import type { Step } from '../replica.ts'
+import type { Step } from '../step.ts'
 import { Violation } from '../violation.ts'
 import { keyOf } from './promises.ts'
 

@@ -11,7 +11,7 @@ import {
   type State,
   type StoreId,
 } from '@quorate/core/simulation'
-import type { Before } from '../replica.ts'
+import type { Before } from '../step.ts'
 import { Violation } from '../violation.ts'
 
 /** The ballots in the last PROMISE and the last ACK of a replica. */

@@ -1,0 +1,19 @@
+// The form of an entry in the catalogue of seeded faults.
+
+/** Replaces a string that occurs once in a file. */
+export interface Change {
+  /** Path below `packages/core/src`. */
+  readonly file: string
+  readonly text: string
+  /** Default: the text is removed. */
+  readonly becomes?: string
+}
+
+export interface FaultyRule extends Change {
+  /** Number of the rule in docs/protocol.md. */
+  readonly rule: string
+  /** Behaviour of a replica with the fault. */
+  readonly fault: string
+  /** Further changes that the fault needs. */
+  readonly also?: Change | readonly Change[]
+}
