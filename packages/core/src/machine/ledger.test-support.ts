@@ -2,11 +2,12 @@
 // commands of process 1.
 
 import { Rejection } from '../errors.ts'
-import type { EntryBody } from '../model/entry.ts'
 import { defineMachine } from './define/define-machine.ts'
-import { commands, incarnation, process, type Submitted, view } from './machine.test-support.ts'
+import type { StateOf } from './define/machine.ts'
+import { incarnation, process, type Submitted, view } from './machine.test-support.ts'
 import type { Context } from './run/context.ts'
-import { type Applied, ReplicatedState } from './state/replicated-state.ts'
+import type { Applied } from './state/replicated-state.ts'
+import { TestGroup } from './test-group.test-support.ts'
 
 export interface Item {
   n: number
@@ -113,11 +114,9 @@ export const machine = defineMachine({
 export const one = incarnation(1)
 
 /** A replicated state in which process 1 has a session. */
-export class Ledger {
-  readonly replicated = new ReplicatedState(machine)
-  #next = 1
-
+export class Ledger extends TestGroup<StateOf<typeof machine>> {
   constructor() {
+    super(machine)
     this.apply(view({ participants: [process(1), process(2)] }))
   }
 
@@ -125,15 +124,9 @@ export class Ledger {
     return this.replicated.state.total
   }
 
-  apply(body: EntryBody): Applied {
-    return this.replicated.apply(this.replicated.index + 1, body, one)
-  }
-
   /** Applies the next commands of process 1. */
   submit(...sent: readonly Submitted[]): Applied {
-    const first = this.#next
-    this.#next += sent.length
-    return this.apply(commands(sent, { first, timeMs: this.replicated.timeMs }))
+    return this.applyCommands(sent, { lowest: 1, timeMs: this.replicated.timeMs })
   }
 
   results(...sent: readonly Submitted[]): unknown[] {

@@ -2,11 +2,13 @@
 
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { VoterClock } from '../../model/entry.ts'
+import type { EntryBody, VoterClock } from '../../model/entry.ts'
 import { defineMachine } from '../define/define-machine.ts'
-import { commands, process, tick, view } from '../machine.test-support.ts'
+import type { StateOf } from '../define/machine.ts'
+import { process, tick, view } from '../machine.test-support.ts'
 import type { CronWhen } from '../run/context.ts'
-import { ReplicatedState } from '../state/replicated-state.ts'
+import type { Applied } from '../state/replicated-state.ts'
+import { TestGroup } from '../test-group.test-support.ts'
 import { isCron, nextCronTimes, searchCron } from './cron.ts'
 import { cronProblem } from './expression.ts'
 
@@ -38,15 +40,14 @@ const machine = defineMachine({
 })
 
 /** A group of one node, with a clock that can be wrong. */
-class Group {
-  readonly replicated = new ReplicatedState(machine)
+class Group extends TestGroup<StateOf<typeof machine>> {
   #nowMs = startMs
   #clocks: readonly VoterClock[] = []
-  #sent = 0
   /** Number of searches for the next times of cron timers. */
   searches = 0
 
   constructor() {
+    super(machine)
     this.setClock(0)
   }
 
@@ -55,15 +56,14 @@ class Group {
   }
 
   submit(name: string, input: unknown): void {
-    this.#sent += 1
-    this.#apply(commands([[name, input]], { first: this.#sent, timeMs: this.#nowMs }))
+    this.applyCommands([[name, input]], { timeMs: this.#nowMs })
     this.#search()
   }
 
   /** Sets the node's clock ahead of cluster time, and tells the group with a VIEW entry. */
   setClock(aheadMs: number): void {
     this.#clocks = [{ nodeid: 1, aheadMs }]
-    this.#apply(view({ participants: [process(1)], timeMs: this.#nowMs, clocks: this.#clocks }))
+    this.apply(view({ participants: [process(1)], timeMs: this.#nowMs, clocks: this.#clocks }))
     this.#search()
   }
 
@@ -74,7 +74,7 @@ class Group {
       const { nextTimerMs } = this.replicated
       if (nextTimerMs === null || nextTimerMs > untilMs) break
       this.#nowMs = Math.max(this.#nowMs, nextTimerMs)
-      this.#apply(tick(this.#nowMs))
+      this.apply(tick(this.#nowMs))
       this.#search()
     }
     this.#nowMs = untilMs
@@ -92,13 +92,10 @@ class Group {
     this.submit('$cron', timers.map(searchCron))
   }
 
-  #apply(body: Parameters<ReplicatedState['apply']>[1]): void {
-    this.replicated.apply(this.replicated.index + 1, body, process(1).incarnation)
-    // A replica that continues from a snapshot must have the same state.
-    const restored = new ReplicatedState(machine)
-    restored.restore(this.replicated.snapshot())
-    assert.is(restored.digest(), this.replicated.digest())
-    assert.is(restored.nextTimerMs, this.replicated.nextTimerMs)
+  override apply(body: EntryBody, own?: number): Applied {
+    const applied = super.apply(body, own)
+    this.checkSnapshot()
+    return applied
   }
 }
 

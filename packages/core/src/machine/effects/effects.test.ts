@@ -2,9 +2,12 @@
 
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
+import type { EntryBody } from '../../model/entry.ts'
 import { defineMachine } from '../define/define-machine.ts'
-import { commands, process, tick, view } from '../machine.test-support.ts'
-import { type Applied, ReplicatedState } from '../state/replicated-state.ts'
+import type { StateOf } from '../define/machine.ts'
+import { process, tick, view } from '../machine.test-support.ts'
+import type { Applied } from '../state/replicated-state.ts'
+import { TestGroup } from '../test-group.test-support.ts'
 import type { Effect, EffectOutcome, Offer, Settlement } from './effects.ts'
 
 const machine = defineMachine({
@@ -52,12 +55,11 @@ const machine = defineMachine({
 const leaseMs = 10_000
 
 /** Nodes 1 to 3, each with a process that can submit commands. */
-class Group {
-  readonly replicated = new ReplicatedState(machine)
-  readonly #sent = new Map<number, number>()
+class Group extends TestGroup<StateOf<typeof machine>> {
   timeMs = 1000
 
   constructor() {
+    super(machine)
     this.members(1, 2, 3)
   }
 
@@ -67,13 +69,11 @@ class Group {
 
   members(...nodeids: number[]): void {
     const participants = nodeids.map((nodeid) => process(nodeid))
-    this.#apply(view({ participants, timeMs: this.timeMs }))
+    this.apply(view({ participants, timeMs: this.timeMs }))
   }
 
   submit(nodeid: number, name: string, input?: unknown): Applied {
-    const first = (this.#sent.get(nodeid) ?? 0) + 1
-    this.#sent.set(nodeid, first)
-    return this.#apply(commands([[name, input]], { origin: nodeid, first, timeMs: this.timeMs }))
+    return this.applyCommands([[name, input]], { origin: nodeid, timeMs: this.timeMs })
   }
 
   /** Offers to perform `run`, or renews the lease. */
@@ -105,7 +105,7 @@ class Group {
 
   wait(ms: number): Applied {
     this.timeMs += ms
-    return this.#apply(tick(this.timeMs))
+    return this.apply(tick(this.timeMs))
   }
 
   effect(key: string): Effect {
@@ -118,13 +118,9 @@ class Group {
     return Object.fromEntries(this.replicated.effects.all().map(({ key, worker }) => [key, worker]))
   }
 
-  #apply(body: Parameters<ReplicatedState['apply']>[1]): Applied {
-    const applied = this.replicated.apply(this.replicated.index + 1, body, process(1).incarnation)
-    // A replica that continues from a snapshot must have the same state.
-    const restored = new ReplicatedState(machine)
-    restored.restore(this.replicated.snapshot())
-    assert.is(restored.digest(), this.replicated.digest())
-    assert.is(restored.nextTimerMs, this.replicated.nextTimerMs)
+  override apply(body: EntryBody, own?: number): Applied {
+    const applied = super.apply(body, own)
+    this.checkSnapshot()
     const { nextTimerMs } = this.replicated
     assert.ok(nextTimerMs === null || nextTimerMs > this.timeMs, 'a timer is overdue')
     return applied

@@ -3,14 +3,14 @@
 import { test } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
 import { Rejection } from '../../errors.ts'
-import type { EntryBody } from '../../model/entry.ts'
 import { combine } from '../define/combine.ts'
-import { defineMachine, type Machine, type StateOf } from '../define/define-machine.ts'
+import { defineMachine } from '../define/define-machine.ts'
+import type { Machine, StateOf } from '../define/machine.ts'
 import type { EffectOutcome } from '../effects/effects.ts'
 import { commands, process, type Submitted, tick, view } from '../machine.test-support.ts'
-import { ReplicatedState } from '../state/replicated-state.ts'
 import type { MembershipChange } from '../state/sessions.ts'
 import { Table } from '../tables/table.ts'
+import { TestGroup } from '../test-group.test-support.ts'
 import {
   defaultHistoryLimits,
   History,
@@ -65,27 +65,21 @@ const firstShop = defineMachine({
 const shop = defineMachine({ ...firstShop.definition, version: 2, previous: firstShop })
 
 /** A replicated state with a history, to which process 1 sends commands. */
-class Recorded<M extends Machine> {
+class Recorded<M extends Machine> extends TestGroup {
   readonly log: HistoryLog
   readonly history: History<StateOf<M>>
-  readonly replicated: ReplicatedState
-  #next = 1
   timeMs = 1000
 
   constructor(machine: M, limits: Partial<HistoryLimits> = {}) {
-    this.log = new HistoryLog({ ...defaultHistoryLimits, ...limits }, 'parts' in machine)
-    this.history = new History(this.log, new MachineView(machine))
-    this.replicated = new ReplicatedState(machine, { history: this.log })
+    const log = new HistoryLog({ ...defaultHistoryLimits, ...limits }, 'parts' in machine)
+    super(machine, { history: log })
+    this.log = log
+    this.history = new History(log, new MachineView(machine))
     this.apply(view({ participants: [process(1)] }))
   }
 
-  apply(body: EntryBody): void {
-    this.replicated.apply(this.replicated.index + 1, body, process(1).incarnation)
-  }
-
   submit(...sent: readonly Submitted[]): void {
-    this.apply(commands(sent, { first: this.#next, lowest: this.#next, timeMs: this.timeMs }))
-    this.#next += sent.length
+    this.applyCommands(sent, { timeMs: this.timeMs })
   }
 
   /** Records of the last entry. */

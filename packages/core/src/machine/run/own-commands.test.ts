@@ -3,9 +3,10 @@
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { defineMachine } from '../define/define-machine.ts'
+import type { StateOf } from '../define/machine.ts'
 import type { Effect } from '../effects/effects.ts'
 import { commands, process, tick, view } from '../machine.test-support.ts'
-import { ReplicatedState } from '../state/replicated-state.ts'
+import { TestGroup } from '../test-group.test-support.ts'
 
 const test = suite('forged commands of Quorate itself')
 
@@ -33,20 +34,16 @@ const run = { concurrency: 1, attemptsIfLost: 1 }
 const offer = { leaseMs: 10_000, effects: { run }, labels: new Set() }
 
 /** A group in which one effect is running, another one waits, and the times of a cron timer are not known yet. */
-class Group {
-  readonly replicated = new ReplicatedState(machine)
-  #sent = 0
-
+class Group extends TestGroup<StateOf<typeof machine>> {
   constructor() {
-    this.replicated.apply(1, view({ participants: [process(1)] }), process(1).incarnation)
+    super(machine)
+    this.apply(view({ participants: [process(1)] }))
     this.submit('$offer', offer)
     this.submit('begin')
   }
 
   submit(name: string, input?: unknown): void {
-    this.#sent += 1
-    const body = commands([[name, input]], { first: this.#sent })
-    this.replicated.apply(this.replicated.index + 1, body, process(1).incarnation)
+    this.applyCommands([[name, input]])
   }
 
   get quorateState(): unknown {
@@ -68,7 +65,7 @@ function assertIgnored(name: string, inputs: readonly unknown[]): void {
     assert.equal(group.quorateState, before, `input ${place}`)
   }
   // The lease expires, and the effect that was waiting is performed.
-  group.replicated.apply(group.replicated.index + 1, tick(11_000), process(1).incarnation)
+  group.apply(tick(11_000))
   group.submit('$offer', offer)
   assert.is(group.replicated.state.ended, 1)
   assert.is(group.replicated.effects.get('waiting')?.worker, 1)

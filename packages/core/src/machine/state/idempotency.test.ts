@@ -4,8 +4,10 @@ import { Rejection } from '../../errors.ts'
 import { choiceFrom } from '../../seeded-random.test-support.ts'
 import { depthMax } from '../data/format.ts'
 import { defineMachine } from '../define/define-machine.ts'
+import type { StateOf } from '../define/machine.ts'
 import { HistoryLog } from '../history/history.ts'
-import { commands, incarnation, process, type Submitted, tick, view } from '../machine.test-support.ts'
+import { process, type Submitted, tick, view } from '../machine.test-support.ts'
+import { TestGroup } from '../test-group.test-support.ts'
 import { testRule } from '../test-rule.test-support.ts'
 import { rejectionError } from './idempotency.ts'
 import { ReplicatedState } from './replicated-state.ts'
@@ -48,22 +50,19 @@ const keyed = (
   ] as Submitted
 
 /** A state with the sessions of two processes. */
-class Group {
-  readonly history = new HistoryLog({ entriesMax: 100, bytesMax: 1e6 }, false)
-  replicated: ReplicatedState<{ readonly sum: number }>
-  readonly #next = new Map<number, number>()
+class Group extends TestGroup<StateOf<typeof till>> {
+  readonly history: HistoryLog
 
   constructor(State = ReplicatedState) {
-    this.replicated = new State(till, { history: this.history })
-    this.replicated.apply(1, view({ participants: [process(1), process(2)] }), incarnation(1))
+    const history = new HistoryLog({ entriesMax: 100, bytesMax: 1e6 }, false)
+    super(till, { State, history })
+    this.history = history
+    this.apply(view({ participants: [process(1), process(2)] }))
   }
 
   /** Applies one entry, and returns each result, or the code of the error. */
   send(sent: readonly Submitted[], { origin = 1, timeMs = 1000 } = {}): unknown[] {
-    const first = this.#next.get(origin) ?? 1
-    this.#next.set(origin, first + sent.length)
-    const body = commands(sent, { origin, first, lowest: first, timeMs })
-    const { outcomes } = this.replicated.apply(this.replicated.index + 1, body, incarnation(origin))
+    const { outcomes } = this.applyCommands(sent, { origin, timeMs })
     return outcomes.map((outcome) => {
       if (outcome.type !== 'rejected') return outcome.type === 'result' ? outcome.result : outcome.type
       const rejection = rejectionError(outcome.rejection)
@@ -71,13 +70,6 @@ class Group {
         ? [outcome.rejection.code, outcome.rejection.data]
         : `${rejection.code} ${rejection.outcome}`
     })
-  }
-
-  restore(): void {
-    const restored = new ReplicatedState(till)
-    restored.restore(this.replicated.snapshot())
-    assert.is(restored.digest(), this.replicated.digest())
-    this.replicated = restored
   }
 }
 
@@ -87,7 +79,7 @@ test('a copy gets the first outcome, through any origin, in the same entry, and 
   const outcomes = [['too-low', { sum: 0 }], 'failed', 5]
   assert.equal(group.send([...firsts, ...firsts]), [...outcomes, ...outcomes])
   assert.equal(group.send(firsts, { origin: 2 }), outcomes)
-  group.restore()
+  group.restart()
   assert.equal(group.send(firsts), outcomes)
   assert.is(group.replicated.state.sum, 5)
 })
@@ -112,7 +104,7 @@ test('a key without a deadline is kept for the stated time, and an idle group th
   group.send([keyed('k'.repeat(255), 'add', 1)])
   assert.equal(group.send([keyed('k'.repeat(255), 'add', 1)], { timeMs: 61_000 }), [1])
   assert.is(group.replicated.nextTimerMs, 71_000)
-  group.replicated.apply(group.replicated.index + 1, tick(71_000), incarnation(1))
+  group.apply(tick(71_000))
   assert.is(group.replicated.nextTimerMs, null)
   assert.ok(group.replicated.snapshot().length < empty + 100)
   assert.equal(group.send([keyed('k'.repeat(255), 'add', 1)]), [2])
@@ -141,10 +133,10 @@ test('at its limit, a client gets no new keys, and loses no old ones', () => {
     [1, 2, 3, 4, 5, 6, 7, 8, 9].map((key) => send(key)),
     [1, 2, 3, 4, 5, 6, 7, 8, full],
   )
-  group.restore()
+  group.restart()
   assert.equal([send(9), send(1)], [full, 1])
   assert.equal(group.send([keyed('9', 'add', 1, { client: 'bob' }), ['add', 1]]), [9, 10])
-  group.replicated.apply(group.replicated.index + 1, tick(71_000), incarnation(1))
+  group.apply(tick(71_000))
   assert.is(send(9, 71_000), 11)
 })
 
@@ -160,7 +152,7 @@ test('the deepest result that a command can have is remembered', () => {
   const sent = [keyed('a', 'nest', depthMax - 1)]
   const [first] = group.send(sent)
   assert.ok(Array.isArray(first))
-  group.restore()
+  group.restart()
   assert.equal(group.send(sent), [first])
 })
 
@@ -173,7 +165,7 @@ test('a forged key stops no replica', () => {
   )
   for (const input of [null, 'text', [], ['ann', 'k', null, 1, '$once', good], ...forged])
     assert.equal(group.send([['$once', input]]), ['failed'])
-  group.restore()
+  group.restart()
 })
 
 test('the history shows the first copy as an ordinary command, and no other', () => {
@@ -215,7 +207,7 @@ test('a client id keeps only its last outcome, and its expiry survives a snapsho
   // Until the next digest, `nextTimerMs` may be too early.
   group.replicated.digest()
   const { nextTimerMs, memory } = group.replicated
-  group.restore()
+  group.restart()
   assert.equal([group.replicated.nextTimerMs, group.replicated.memory], [nextTimerMs, memory])
   assert.equal(group.send([numbered(100), numbered(100, 2), numbered(1, 1, { client: 'bob' })]), [
     99,
@@ -233,7 +225,7 @@ test('the state does not depend on when a replica has taken digests and snapshot
     assert.equal(idle.send(sent, { timeMs }), busy.send(sent, { timeMs }))
     assert.equal(idle.replicated.memory, busy.replicated.memory)
     assert.ok((idle.replicated.nextTimerMs ?? 0) <= (busy.replicated.nextTimerMs ?? 0))
-    busy.restore()
+    busy.restart()
   }
   assert.equal(idle.replicated.snapshot(), busy.replicated.snapshot())
 })

@@ -2,12 +2,13 @@
 
 import { test } from 'uvu'
 import { equal, is, ok, throws } from 'uvu/assert'
-import type { EntryBody } from '../../model/entry.ts'
 import { choiceFrom } from '../../seeded-random.test-support.ts'
 import { defineMachine } from '../define/define-machine.ts'
+import type { StateOf } from '../define/machine.ts'
 import { listTimers } from '../history/pending-work.ts'
-import { commands, incarnation, process, type Submitted, tick, view } from '../machine.test-support.ts'
+import { process, type Submitted, tick, view } from '../machine.test-support.ts'
 import type { Context, When } from '../run/context.ts'
+import { TestGroup } from '../test-group.test-support.ts'
 import { testRule } from '../test-rule.test-support.ts'
 import { ReplicatedState } from './replicated-state.ts'
 
@@ -35,19 +36,13 @@ const machine = defineMachine({
   migrate: (state) => ({ fired: [...state.fired] as State['fired'] }),
 })
 
-class Group {
-  replicated
+class Group extends TestGroup<StateOf<typeof machine>> {
   nowMs = 0
   ticks = 0
-  #next = 1
 
-  constructor(Replicated = ReplicatedState) {
-    this.replicated = new Replicated(machine)
+  constructor(State = ReplicatedState) {
+    super(machine, { State })
     this.install(1)
-  }
-
-  apply(body: EntryBody) {
-    return this.replicated.apply(this.replicated.index + 1, body, incarnation(1))
   }
 
   install(version: number): void {
@@ -55,9 +50,7 @@ class Group {
   }
 
   submit(...command: Submitted) {
-    const applied = this.apply(commands([command], { first: this.#next, timeMs: this.nowMs }))
-    this.#next += 1
-    return applied
+    return this.applyCommands([command], { timeMs: this.nowMs })
   }
 
   set(key: string, when: When) {
@@ -82,13 +75,6 @@ class Group {
   stall(ms: number): void {
     this.nowMs += ms
     this.apply(tick(this.nowMs))
-  }
-
-  restart(): void {
-    const [snapshot, digest] = [this.replicated.snapshot(), this.replicated.digest()]
-    this.replicated = new ReplicatedState(machine)
-    this.replicated.restore(snapshot)
-    is(this.replicated.digest(), digest)
   }
 
   expiry(key: string): number | undefined {

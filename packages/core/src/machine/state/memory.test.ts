@@ -1,8 +1,9 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { defineMachine } from '../define/define-machine.ts'
-import { commands, incarnation, process, type Submitted, tick, view } from '../machine.test-support.ts'
+import { process, type Submitted, tick, view } from '../machine.test-support.ts'
 import { Table } from '../tables/table.ts'
+import { TestGroup } from '../test-group.test-support.ts'
 import { testRule } from '../test-rule.test-support.ts'
 import { ReplicatedState } from './replicated-state.ts'
 
@@ -52,18 +53,11 @@ const shelf = defineMachine({
 })
 
 /** Two voters and a learner. */
-class Group {
-  readonly replicated: ReplicatedState
-  readonly #next = new Map<number, number>()
-
+class Group extends TestGroup {
   constructor(stateBytesMax: number, State = ReplicatedState) {
-    this.replicated = new State(shelf)
+    super(shelf, { State })
     this.apply(view({ participants: [process(1), process(2), process(3, 3, 'learner')] }))
     this.report(2, stateBytesMax)
-  }
-
-  apply(body: Parameters<ReplicatedState['apply']>[1], own = 1) {
-    return this.replicated.apply(this.replicated.index + 1, body, incarnation(own))
   }
 
   report(origin: number, stateBytesMax: number): void {
@@ -72,9 +66,7 @@ class Group {
 
   /** Applies one entry. Returns the code of each rejection, or else the type of the outcome. */
   send(sent: readonly Submitted[], origin = 1): string[] {
-    const first = this.#next.get(origin) ?? 1
-    this.#next.set(origin, first + sent.length)
-    const { outcomes } = this.apply(commands(sent, { origin, first, lowest: first }), origin)
+    const { outcomes } = this.applyCommands(sent, { origin })
     return outcomes.map((each) => (each.type === 'rejected' ? each.rejection.code : each.type))
   }
 

@@ -5,19 +5,12 @@ import { equal, is, ok } from 'uvu/assert'
 import type { EntryBody } from '../../model/entry.ts'
 import { searchCron } from '../cron/cron.ts'
 import { defineMachine } from '../define/define-machine.ts'
-import {
-  commands,
-  incarnation,
-  process,
-  type Submitted,
-  throwFailure,
-  tick,
-  view,
-} from '../machine.test-support.ts'
+import { incarnation, process, type Submitted, throwFailure, tick, view } from '../machine.test-support.ts'
 import type { Context, When } from '../run/context.ts'
 import { Table } from '../tables/table.ts'
+import { TestGroup } from '../test-group.test-support.ts'
 import { testRule } from '../test-rule.test-support.ts'
-import { ReplicatedState } from './replicated-state.ts'
+import { type Applied, ReplicatedState } from './replicated-state.ts'
 
 const whens = {
   after: { afterMs: 1_000 },
@@ -87,10 +80,8 @@ const define = (timersMax: number) => ({
   },
 })
 
-class Group {
-  readonly replicated: ReplicatedState
+class Group extends TestGroup {
   readonly finished: unknown[] = []
-  #next = 1
 
   constructor({ State = ReplicatedState, timersMax = 200, stateBytesMax = 400_000 } = {}) {
     const previous = defineMachine({ ...define(timersMax), version: 1 })
@@ -103,7 +94,7 @@ class Group {
         return old
       },
     })
-    this.replicated = new State(machine)
+    super(machine, { State })
     this.apply(view({ participants: [process(1)] }))
     this.limitMemory(stateBytesMax)
   }
@@ -112,16 +103,15 @@ class Group {
     return this.replicated.timers.postponedCount
   }
 
-  apply(body: EntryBody) {
-    const applied = throwFailure(this.replicated.apply(this.replicated.index + 1, body, incarnation(1)))
+  override apply(body: EntryBody, own?: number): Applied {
+    const applied = throwFailure(super.apply(body, own))
     this.finished.push(...applied.events)
     return applied
   }
 
   send(command: Submitted, name = 'root'): void {
-    const first = this.#next++
-    const parts = { first, lowest: first, timeMs: this.replicated.timeMs }
-    const [outcome] = this.apply(commands([['$as', [{ name, role: 'client' }, ...command]]], parts)).outcomes
+    const called: Submitted = ['$as', [{ name, role: 'client' }, ...command]]
+    const [outcome] = this.applyCommands([called], { timeMs: this.replicated.timeMs }).outcomes
     is(outcome?.type, 'result')
   }
 

@@ -1,18 +1,12 @@
 // A machine that stores seats in a `Table`, and a replicated state that applies the commands of process 1.
 
 import { Rejection } from '../../errors.ts'
-import type { EntryBody } from '../../model/entry.ts'
-import { type DraftState, defineMachine, type StateOf } from '../define/define-machine.ts'
-import {
-  commands,
-  incarnation,
-  process as member,
-  type Submitted,
-  throwFailure,
-  view,
-} from '../machine.test-support.ts'
+import { defineMachine } from '../define/define-machine.ts'
+import type { DraftState, StateOf } from '../define/machine.ts'
+import { process as member, type Submitted, throwFailure, view } from '../machine.test-support.ts'
 import type { Context } from '../run/context.ts'
-import { type Applied, ReplicatedState } from '../state/replicated-state.ts'
+import type { Applied } from '../state/replicated-state.ts'
+import { TestGroup } from '../test-group.test-support.ts'
 import { Table } from './table.ts'
 
 export interface Seat {
@@ -52,12 +46,9 @@ export const box = defineMachine({
   },
 })
 
-export class BoxOffice {
-  readonly replicated: ReplicatedState<StateOf<typeof box>>
-  #next = 1
-
+export class BoxOffice extends TestGroup<StateOf<typeof box>> {
   constructor(guard = true) {
-    this.replicated = new ReplicatedState(box, { guard })
+    super(box, { guard })
     this.apply(view({ participants: [member(1)], guard }))
   }
 
@@ -70,14 +61,8 @@ export class BoxOffice {
     return [...this.seats].map(([key]) => key)
   }
 
-  apply(body: EntryBody): Applied {
-    return this.replicated.apply(this.replicated.index + 1, body, incarnation(1))
-  }
-
   submit(...sent: readonly Submitted[]): Applied {
-    const applied = this.apply(commands(sent, { first: this.#next, lowest: this.#next }))
-    this.#next += sent.length
-    return applied
+    return this.applyCommands(sent)
   }
 
   sell(...seats: readonly string[]): Applied {
