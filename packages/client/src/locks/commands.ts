@@ -59,8 +59,10 @@ export class Commands {
       this.#generation = Math.max(this.#generation, generation + 1)
     }
     const next: NextRequest = (previous) => {
-      const current = previous?.correction?.['data'] as { readonly generation: number } | undefined
-      this.#generation = Math.max(this.#generation, current?.generation ?? 0)
+      if (previous?.correction) {
+        const current = previous.correction['data'] as { readonly generation: number }
+        this.#generation = Math.max(this.#generation, current.generation)
+      }
       if (previous?.outcome === 'unknown') supersede()
       generation = this.#generation
       return calls.request('commands', name, { session, generation, ...fields() } as InputOf<All[Name]>, {

@@ -110,7 +110,7 @@ export function decide(before: RetryState, result: AttemptResult, nowMs: number)
     route: before.route.name === 'avoiding' ? following : before.route,
     credentials: 'kept',
   }
-  const isVouchedFor = response !== null && terms.idempotency !== 'none'
+  const isVouchedFor = !(reply instanceof NoResponse) && isFromNode(reply) && terms.idempotency !== 'none'
   assert(
     before.outcome === 'unapplied' || state.outcome === 'unknown' || isVouchedFor,
     'only the group ends a doubt',

@@ -28,7 +28,7 @@ export interface ServiceEvent {
 export interface FollowOptions extends Pick<RetryOptions, 'signal' | 'untilMs'> {
   /** With `wait`, the stream moves whenever the client switches to another URL. Default: `call`. */
   readonly kind?: 'call' | 'wait'
-  /** Called whenever a node has failed to serve the stream. The refresh of a token is no failure. */
+  /** Called before each attempt that follows a node's failure. The refresh of a token is no failure. */
   readonly onFailure?: () => void
   /** True if this stream continues an earlier one. It then waits for room from its first attempt on. */
   readonly hasStarted?: boolean

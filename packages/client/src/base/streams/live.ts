@@ -142,8 +142,8 @@ class LiveValue implements Live<unknown> {
   #snapshot: LiveSnapshot<unknown> = empty
   #position: string | undefined
   #stream = new AbortController()
-  /** Number of errors since the last result. */
-  #errors = 0
+  /** Number of pauses after errors since the last result. */
+  #pauses = 0
   /** The calls of `sync` that the current request serves; `null` once that request has its first result. */
   #served: (() => void)[] | null = null
   /** The calls of `sync` that need a later request. */
@@ -197,7 +197,7 @@ class LiveValue implements Live<unknown> {
     this.#stream.abort()
     this.#snapshot = empty
     this.#position = undefined
-    this.#errors = 0
+    this.#pauses = 0
     for (const resolve of [...(this.#served?.splice(0) ?? []), ...this.#waiting.splice(0)]) resolve()
   }
 
@@ -229,7 +229,7 @@ class LiveValue implements Live<unknown> {
         clearTimeout(timer)
         timer = undefined
         const value = applyBatch(this.#snapshot.value, batch, codec)
-        this.#errors = 0
+        this.#pauses = 0
         this.#accept({ value, isLive: true, error: undefined, url: batch.url }, batch.position)
       }
     } catch (cause) {
@@ -239,9 +239,9 @@ class LiveValue implements Live<unknown> {
         cause instanceof ServiceError ? cause : new ServiceError('unexpected-response', `${cause}`, { cause })
       this.#accept({ ...empty, error }, undefined)
       if (nodes.closed.aborted) return
-      this.#errors += 1
-      await pause(withJitter(backoffMs(backoff, this.#errors)), { signal })
+      await pause(withJitter(backoffMs(backoff, this.#pauses + 1)), { signal })
       if (signal.aborted) return
+      this.#pauses += 1
       this.open()
     }
   }
