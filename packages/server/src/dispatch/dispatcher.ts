@@ -13,19 +13,19 @@ import { isUser } from '../access/users.ts'
 import type { RequestError } from '../errors.ts'
 import type { Backlog } from '../overload/backlog.ts'
 import type { CommandWindow } from '../overload/command-window.ts'
-import type { FairScheduler, Requester } from '../overload/fair-scheduler.ts'
+import type { Requester } from '../overload/fair-scheduler.ts'
 import type { JsonSize } from '../overload/json-values.ts'
 import type { Call, QueryCall } from '../service/call.ts'
 import type { AnyOperation } from '../service/operation.ts'
 import type { Audit, AuditedRequest } from './audit.ts'
 import { CommandCall, ReadCall, versionSwitched } from './call.ts'
 import { estimateInputBytes, reserveCall } from './call-memory.ts'
-import type { EventStreams } from './event-streams.ts'
+import type { StreamOptions } from './event-streams.ts'
 import type { Failures } from './failures.ts'
 import { blameQuery } from './failures.ts'
 import type { Input } from './inputs.ts'
 import { readInput } from './inputs.ts'
-import type { Polls } from './polls.ts'
+import { holdPoll, type PollOptions } from './polls.ts'
 import { encodeResult } from './results.ts'
 import type { Instance, OpenService, Target } from './services.ts'
 import { auditRuleOf, findOperation, findRunning, listTargets, ruleOf } from './services.ts'
@@ -58,14 +58,11 @@ export interface CallRequest {
 /** The JSON of a result, or the events of a watch. */
 export type CallResult = string | Buffer | Readable
 
-export interface DispatcherOptions {
+export interface DispatcherOptions extends StreamOptions, Pick<PollOptions, 'limits'> {
   readonly replica: Replica
   readonly audit: Audit
   readonly backlog: Backlog
   readonly failures: Failures
-  readonly polls: Polls
-  readonly scheduler: FairScheduler
-  readonly streams: EventStreams
   readonly window: CommandWindow
 }
 
@@ -175,7 +172,7 @@ export class Dispatcher {
   }
 
   async #run(checked: CheckedCall): Promise<CallResult> {
-    const { backlog, failures, polls, scheduler, window } = this.#options
+    const { backlog, failures, scheduler, window } = this.#options
     const { instance, operation, name, request, input } = checked
     const isCommand = operation.kind === 'commands'
     const command = isCommand ? new CommandCall(instance, request, checked, scheduler, window) : null
@@ -191,7 +188,7 @@ export class Dispatcher {
         return command === null ? returned : command.finish(returned)
       }
       const value = await (operation.waits
-        ? polls.hold(request.peer, isCommand, limitHold(checked), run)
+        ? holdPoll(this.#options, request.peer, isCommand, limitHold(checked), run)
         : run(null))
       // Code that has returned may have changed anything, even without `submit`.
       if (command !== null) command.progress = 'applied'

@@ -6,26 +6,31 @@ import { test } from 'uvu'
 import { equal, is } from 'uvu/assert'
 import { anybody } from '../access/admission.ts'
 import { FairScheduler } from '../overload/fair-scheduler.ts'
-import { defaultHttpLimits, type HttpLimits } from '../overload/limits.ts'
-import { type EventFeed, EventStreams } from './event-streams.ts'
+import { defaultHttpLimits } from '../overload/limits.ts'
+import { type EventFeed, openEventStream, type StreamOptions, StreamPacer } from './event-streams.ts'
+import { OpenCalls } from './open-calls.ts'
 
-const streamsOf = (limits: Partial<HttpLimits> = {}): EventStreams =>
-  new EventStreams({} as never, () => ({ ...defaultHttpLimits, ...limits }), new FairScheduler())
+const createNode = (): StreamOptions => ({
+  openCalls: new OpenCalls(() => defaultHttpLimits),
+  majority: {} as never,
+  pacer: new StreamPacer(),
+  scheduler: new FairScheduler(),
+})
 
 /** Opens a stream, and returns it as a client would read it. */
-function open(feed: (wake: () => void) => EventFeed, streams = streamsOf()): Readable {
-  return streams.open({ identity: anybody, client: '' }, feed, false)
+function open(feed: (wake: () => void) => EventFeed, node = createNode()): Readable {
+  return openEventStream(node, { identity: anybody, client: '' }, feed, false)
 }
 
 /** Opens a stream whose events the test emits. */
-function openFed(streams: EventStreams) {
+function openFed(node: StreamOptions) {
   const unread: string[] = []
   const received: string[] = []
   let wake = (): void => {}
   const stream = open((given) => {
     wake = given
     return { next: () => unread.splice(0).join(''), close() {} }
-  }, streams)
+  }, node)
   stream.on('data', (text) => received.push(String(text)))
   const emit = (text: string): void => {
     unread.push(text)
@@ -49,8 +54,8 @@ for (const [load, others, padding, expected] of [
       mock.timers.tick(ms)
       await turn()
     }
-    const streams = streamsOf()
-    const all = Array.from({ length: others + 1 }, () => openFed(streams))
+    const node = createNode()
+    const all = Array.from({ length: others + 1 }, () => openFed(node))
     await advance(50)
     for (const text of [`a${padding}`, ...'bcd']) {
       for (const { emit } of all) emit(text)
@@ -101,9 +106,9 @@ test('a closed feed is not asked for events, even if a heartbeat was sent just b
 })
 
 test('a stream that is opened while the node shuts down ends at once', async () => {
-  const streams = streamsOf()
-  streams.end()
-  const stream = open(() => ({ next: () => '', close() {} }), streams)
+  const node = createNode()
+  node.openCalls.end()
+  const stream = open(() => ({ next: () => '', close() {} }), node)
   stream.resume()
   await once(stream, 'end')
 })

@@ -1,11 +1,10 @@
 // Server-sent events. A service writes the next events only when the client can receive them. So a slow client does not
-// fill the memory of the node.
+// fill the memory of the node (C6.5).
 
 import { Readable } from 'node:stream'
-import { RequestError } from '../errors.ts'
 import type { FairScheduler } from '../overload/fair-scheduler.ts'
-import { type HttpLimits, Quota } from '../overload/limits.ts'
 import type { Peer } from './dispatcher.ts'
+import type { OpenCalls } from './open-calls.ts'
 
 /** Formats one server-sent event. */
 export const eventText = (name: string, data: unknown): string =>
@@ -30,67 +29,36 @@ interface Majority {
   onChange(listener: () => void): () => void
 }
 
-/** The event streams of a node. */
-export class EventStreams {
-  readonly #majority: Majority
-  readonly #scheduler: FairScheduler
-  readonly #quota: Quota
-  readonly #open = new Set<EventStream>()
-  #hasEnded = false
-  /** Time at which the recent writes of all streams are paid off: see `pacing`. */
-  #paidAtMs = 0
+export interface StreamOptions {
+  readonly openCalls: OpenCalls
+  readonly majority: Majority
+  readonly pacer: StreamPacer
+  readonly scheduler: FairScheduler
+}
 
-  constructor(majority: Majority, limits: () => HttpLimits, scheduler: FairScheduler) {
-    this.#scheduler = scheduler
-    this.#majority = majority
-    this.#quota = new Quota(
-      () => limits().streamsPerClientMax,
-      (client, most) =>
-        new RequestError(
-          429,
-          'too-many-streams',
-          `'${client}' already reads ${most} streams here. Close one, or ask another node`,
-        ),
-    )
-  }
-
-  /**
-   * Returns the events of a feed as a stream. The adapter destroys it when the client has gone.
-   *
-   * @param open returns the feed for this client. The feed must call `wake` when it has new events
-   * @param needsMajority true if the events must be up to date. The client then receives only one event, `no-quorum`,
-   *   while this node has no majority
-   * @throws {RequestError} `too-many-streams`
-   */
-  open(
-    { identity, client }: Pick<Peer, 'identity' | 'client'>,
-    open: (wake: () => void) => EventFeed,
-    needsMajority: boolean,
-  ): Readable {
-    const giveBack = this.#quota.take(identity.name)
-    const schedule = (task: () => void): void => this.#scheduler.run(client, 'begin', task)
-    const stream = new EventStream(open, schedule, this.#charge, needsMajority ? this.#majority : null)
-    this.#open.add(stream)
-    stream.once('close', () => {
-      this.#open.delete(stream)
-      giveBack()
-    })
-    if (this.#hasEnded) stream.finish()
-    return stream
-  }
-
-  /** Ends all streams after their clients have received what is buffered. Later streams end immediately. */
-  end(): void {
-    this.#hasEnded = true
-    for (const stream of this.#open) stream.finish()
-  }
-
-  /** Accounts for a write. Returns the time until which its stream pauses. */
-  readonly #charge = (text: string): number => {
-    const nowMs = performance.now()
-    const costMs = pacing.writeMs + text.length / pacing.charactersPerMs
-    this.#paidAtMs = Math.min(Math.max(this.#paidAtMs, nowMs) + costMs, nowMs + pacing.pauseMsMax)
-    return this.#paidAtMs
+/**
+ * Returns the events of a feed as a stream. The adapter destroys it when the client has gone. When the node shuts down,
+ * the stream ends after its client has received what is buffered.
+ *
+ * @param open returns the feed for this client. The feed must call `wake` when it has new events
+ * @param needsMajority true if the events must be up to date. The client then receives only one event, `no-quorum`,
+ *   while this node has no majority (C1.8)
+ * @throws {RequestError} `too-many-streams`
+ */
+export function openEventStream(
+  { openCalls, majority, pacer, scheduler }: StreamOptions,
+  { identity, client }: Pick<Peer, 'identity' | 'client'>,
+  open: (wake: () => void) => EventFeed,
+  needsMajority: boolean,
+): Readable {
+  const schedule = (task: () => void): void => scheduler.run(client, 'begin', task)
+  const stream = new EventStream(open, schedule, pacer, needsMajority ? majority : null)
+  try {
+    const remove = openCalls.add(identity.name, { kind: 'stream', end: () => stream.finish() })
+    return stream.once('close', remove)
+  } catch (error) {
+    stream.destroy()
+    throw error
   }
 }
 
@@ -99,7 +67,7 @@ const interruptMs = 1_000
 
 /**
  * Ends a response whose credential no longer counts. A stream gets the last event `reauthenticate`, from which its client
- * learns that the node has not failed.
+ * learns that the node has not failed (C5.6).
  *
  * @param result the result of the call, if it has one yet
  * @param cut closes the response. It may be called after the response has ended
@@ -113,14 +81,27 @@ export function interrupt(result: unknown, cut: () => void): void {
 /** While the client has this many unread bytes, the node writes no more events. */
 const unreadMax = 16 * 1024
 
+const pacing = { writeMs: 0.5, charactersPerMs: 10_000, pauseMsMax: 50 }
+
 /**
  * The streams of a node share a leaky bucket, because a write costs as much CPU time as a command. After a write, a stream
  * pauses until the bucket has drained, and then sends its new events together. So streams coalesce events only under
- * load: above about 2,000 writes or 10 MB per second. A backlog is sent without this pause.
+ * load: above about 2,000 writes or 10 MB per second. A stream that is catching up does not pause.
  */
-const pacing = { writeMs: 0.5, charactersPerMs: 10_000, pauseMsMax: 50 }
+export class StreamPacer {
+  /** Time at which the recent writes of all streams are paid off. */
+  #paidAtMs = 0
 
-/** Interval of heartbeats, in milliseconds. They show proxies and clients that the stream is alive. */
+  /** Accounts for a write. Returns the time until which its stream pauses. */
+  charge(text: string): number {
+    const nowMs = performance.now()
+    const costMs = pacing.writeMs + text.length / pacing.charactersPerMs
+    this.#paidAtMs = Math.min(Math.max(this.#paidAtMs, nowMs) + costMs, nowMs + pacing.pauseMsMax)
+    return this.#paidAtMs
+  }
+}
+
+/** Interval of heartbeats, in milliseconds. They show proxies and clients that the stream is alive (C5.4). */
 const heartbeatMs = 5_000
 
 /** A comment, which clients ignore. */
@@ -129,7 +110,7 @@ const heartbeat = ':\n\n'
 class EventStream extends Readable {
   readonly #feed: EventFeed
   readonly #schedule: (task: () => void) => void
-  readonly #charge: (text: string) => number
+  readonly #pacer: StreamPacer
   /** `null` if the events do not depend on a majority. */
   readonly #majority: Majority | null
   readonly #cleanups: readonly (() => void)[]
@@ -147,12 +128,12 @@ class EventStream extends Readable {
   constructor(
     open: (wake: () => void) => EventFeed,
     schedule: (task: () => void) => void,
-    charge: (text: string) => number,
+    pacer: StreamPacer,
     majority: Majority | null,
   ) {
     super({ highWaterMark: unreadMax })
     this.#schedule = schedule
-    this.#charge = charge
+    this.#pacer = pacer
     this.#majority = majority
     this.#feed = open(this.#wake)
     const heartbeats = setInterval(this.#beat, heartbeatMs)
@@ -223,7 +204,7 @@ class EventStream extends Readable {
   #write(text: string): void {
     if (text === '' || !this.#isWaiting || this.#isFinished) return
     this.#isWaiting = false
-    this.#pausedUntilMs = this.#charge(text)
+    this.#pausedUntilMs = this.#pacer.charge(text)
     this.push(text)
   }
 }

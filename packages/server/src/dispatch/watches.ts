@@ -8,10 +8,10 @@ import type { Feed, Followed, FollowedEvents, Since, WatchOperation } from '../s
 import { checkSynchronous } from '../service/shorthand.ts'
 import type { Wait } from '../service/waits.ts'
 import { ReadCall, versionSwitched } from './call.ts'
-import type { CheckedCall, DispatcherOptions } from './dispatcher.ts'
-import type { EventFeed } from './event-streams.ts'
-import { eventText } from './event-streams.ts'
-import { blameQuery } from './failures.ts'
+import type { CheckedCall } from './dispatcher.ts'
+import type { EventFeed, StreamOptions } from './event-streams.ts'
+import { eventText, openEventStream } from './event-streams.ts'
+import { blameQuery, type Failures } from './failures.ts'
 import { guardRead } from './guarded-reads.ts'
 import { MachineEvents } from './history-feed.ts'
 import { LiveQuery } from './live-query.ts'
@@ -36,8 +36,9 @@ class StreamCall extends ReadCall implements WatchCall {
 /** The stream ends when the group switches to another version, and its client then opens that version's watch. */
 export async function openWatch(
   checked: CheckedCall<WatchOperation>,
-  { streams, failures, scheduler }: DispatcherOptions,
+  options: StreamOptions & { readonly failures: Failures },
 ): Promise<Readable> {
+  const { failures, scheduler } = options
   const { instance, operation, name, request, input } = checked
   const { node } = instance
   const call = new StreamCall(instance, request, name, scheduler)
@@ -66,7 +67,7 @@ export async function openWatch(
       call.wakeStream = wake
       return { next, close, heartbeat: () => (hasFailed ? '' : (feed.heartbeat?.() ?? '')) }
     }
-    return streams.open(request.peer, open, !operation.worksWithoutMajority)
+    return openEventStream(options, request.peer, open, !operation.worksWithoutMajority)
   } catch (error) {
     close()
     throw error
@@ -115,7 +116,7 @@ async function followLog(
 ): Promise<EventFeed> {
   const { node, wake } = call
   const { name, request } = checked
-  // After this read, the replica has applied every entry that the client can have seen at another node.
+  // After this read, the replica has applied every entry that the client can have seen at another node (C5.1).
   await call.read(() => undefined)
   if (node.isOutdated) throw versionSwitched()
   const { waits, replica } = node

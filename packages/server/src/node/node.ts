@@ -16,7 +16,6 @@ import { pino } from 'pino'
 import { Registry } from 'prom-client'
 import { Admission } from '../access/admission.ts'
 import { Identities } from '../access/identities.ts'
-import { RpcCalls } from '../adapters/grpc/calls.ts'
 import { type AccessOptions, openApp } from '../adapters/http/app.ts'
 import { openOperatorSocket } from '../adapters/http/operator-socket.ts'
 import { Autopilot } from '../admin/members/autopilot.ts'
@@ -37,9 +36,9 @@ import { findToleranceProblems } from '../admin/status/tolerance.ts'
 import { watchCredentials } from '../admin/tokens/expiry.ts'
 import { Audit } from '../dispatch/audit.ts'
 import { Dispatcher } from '../dispatch/dispatcher.ts'
-import { EventStreams } from '../dispatch/event-streams.ts'
+import { StreamPacer } from '../dispatch/event-streams.ts'
 import { Failures } from '../dispatch/failures.ts'
-import { Polls } from '../dispatch/polls.ts'
+import { OpenCalls } from '../dispatch/open-calls.ts'
 import type { App } from '../foreign-types.ts'
 import { Backlog } from '../overload/backlog.ts'
 import { CommandWindow } from '../overload/command-window.ts'
@@ -240,24 +239,18 @@ async function open<M extends Machine>(
   await settings.addForReplica()
   status.problems.add(() => settings.findProblems(), { scope: 'node' })
   const hasMajority = (): boolean => majority.isPresent
-  const polls = new Polls(limits, hasMajority)
+  const openCalls = new OpenCalls(limits)
   const scheduler = new FairScheduler()
   const backlog = new Backlog(options.backlogBytesMax)
   const window = new CommandWindow(() => limits().deadlineMs)
-  const shared = { replica, audit: new Audit(log), backlog, scheduler, window }
-  const rpc = new RpcCalls(limits, shared)
   const majority = keep(
     new Majority(
       replica,
       () => limits().deadlineMs,
-      (error) => {
-        polls.fail(error)
-        rpc.fail(error)
-      },
+      (error) => openCalls.fail(error),
     ),
   )
   status.hasMajority = hasMajority
-  const streams = new EventStreams(majority, limits, scheduler)
   await status.open(transport)
   const others = options.meetsOtherGroups ? keep(new OtherGroups(replica, group)) : null
   await others?.join(transport)
@@ -296,11 +289,22 @@ async function open<M extends Machine>(
     scheduler,
   }
   const service = keep(new ServiceNode(replica, host))
-  measure(service, polls, () => status.show({ prefixes: null }).problems)
+  measure(service, openCalls, () => status.show({ prefixes: null }).problems)
   const services = keep(new Services(replica, host))
   const collectMetrics = (): Registry => Registry.merge([metrics, service.metrics, ...services.metrics])
   const failures = new Failures(limitErrors(host.log), hasMajority, options.showsBugs)
-  const dispatching = { ...shared, failures, polls, streams }
+  const dispatching = {
+    replica,
+    audit: new Audit(log),
+    backlog,
+    failures,
+    limits,
+    majority,
+    openCalls,
+    pacer: new StreamPacer(),
+    scheduler,
+    window,
+  }
   const hasUsers = mounts.some(({ versions }) => versions.some(({ authenticate }) => authenticate))
   const admission = keep(
     new Admission(service, { insecure: options.insecure ?? false, hasUsers, scheduler, log: failures.log }),
@@ -309,7 +313,6 @@ async function open<M extends Machine>(
     ...options,
     ...dispatching,
     admission,
-    rpc,
     status,
     title: machine.name,
     log,

@@ -27,7 +27,7 @@ export const httpLimits = z.object({
   ).meta(advanced),
   streamsPerClientMax: count(
     1_000,
-    'Event streams that one client may read at the same time. Each session needs one',
+    'Streams that one client may read at the same time, in all protocols together. Each session needs one',
   ).meta(advanced),
 })
 
@@ -37,7 +37,7 @@ export const defaultHttpLimits: HttpLimits = httpLimits.parse({})
 
 /**
  * Limits how many requests of one kind, such as event streams, each client has open at the same time. All users together
- * may have 10 times as many, and all other clients 50 times. So users cannot lock out the group's own identities.
+ * may have 10 times as many, and all other clients 50 times. So users cannot lock out the group's own identities (C6.7).
  */
 export class Quota {
   readonly #most: () => number
@@ -49,6 +49,11 @@ export class Quota {
   constructor(most: () => number, reject: (client: string, most: number) => RequestError) {
     this.#most = most
     this.#reject = reject
+  }
+
+  /** Number of open requests of all clients. */
+  get used(): number {
+    return this.#users.used + this.#others.used
   }
 
   /** Counts a request as open, until the returned function is called. @throws {RequestError} the client has too many */

@@ -13,11 +13,9 @@ import {
   reserveCall,
 } from '../../dispatch/call-memory.ts'
 import type { DispatcherOptions } from '../../dispatch/dispatcher.ts'
-import { RequestError } from '../../errors.ts'
 import type { Sender } from '../../overload/command-window.ts'
 import { clientName, type Stage } from '../../overload/fair-scheduler.ts'
 import type { JsonSize } from '../../overload/json-values.ts'
-import { type HttpLimits, Quota } from '../../overload/limits.ts'
 import type { ServiceNode } from '../../service/service-node.ts'
 
 /** The status codes of gRPC: https://grpc.io/docs/guides/status-codes/ */
@@ -155,79 +153,58 @@ export interface RpcPeer extends CountedPeer {
   noteHold?(): void
 }
 
-type RpcOptions = Pick<DispatcherOptions, 'audit' | 'backlog' | 'replica' | 'scheduler' | 'window'>
+type RpcOptions = Pick<
+  DispatcherOptions,
+  'audit' | 'backlog' | 'openCalls' | 'replica' | 'scheduler' | 'window'
+>
 
-/** The calls of a node. */
-export class RpcCalls {
+/** A node, as its remote procedure calls see it. */
+export interface RpcHost {
   /** `null` unless the service speaks gRPC. */
-  served: RpcInterface | null = null
+  served: RpcInterface | null
   readonly options: RpcOptions
-  readonly #quota: Quota
-  readonly #held = new Set<AbortController>()
-  #ended: QuorateError | null = null
-
-  constructor(limits: () => HttpLimits, options: RpcOptions) {
-    this.options = options
-    this.#quota = new Quota(
-      () => limits().streamsPerClientMax,
-      (client, most) =>
-        new RequestError(
-          429,
-          'too-many-streams',
-          `'${client}' already has ${most} waiting calls and streams here`,
-        ),
-    )
-  }
-
   /** Size of the longest response that a method may build. Its objects, strings and bytes exist side by side for a moment. */
-  get responseBytesMax(): number {
-    return Math.floor(this.options.backlog.bytesMax / 4)
-  }
-
-  /** Counts a call as a stream of an identity, until its peer closes. Returns the signal of `RpcCall.hold`. */
-  hold(identity: string, peer: RpcPeer): AbortSignal {
-    if (peer.isClosed || this.#ended !== null) return AbortSignal.abort(this.#ended ?? cancelled())
-    peer.onClose(this.#quota.take(identity))
-    reserveCall(this.options.backlog, peer, 0, true)?.()
-    peer.noteHold?.()
-    const controller = new AbortController()
-    this.#held.add(controller)
-    peer.onClose(() => {
-      this.#held.delete(controller)
-      controller.abort(cancelled())
-    })
-    return controller.signal
-  }
-
-  /** Fires the signals of all waiting calls. */
-  fail(error: QuorateError): void {
-    for (const controller of this.#held) controller.abort(error)
-  }
-
-  /** Like `fail`, also for later calls. */
-  end(): void {
-    this.#ended = new QuorateError('Closed', 'This node is shutting down', { outcome: 'unapplied' })
-    this.fail(this.#ended)
-  }
+  readonly responseBytesMax: number
 }
 
-const submitters: ProxyHandler<OpenCall> = {
+export const createRpcHost = (options: RpcOptions): RpcHost => ({
+  served: null,
+  options,
+  responseBytesMax: Math.floor(options.backlog.bytesMax / 4),
+})
+
+/** Counts a call as a stream of an identity, until its peer closes (C6.2). Returns the signal of `RpcCall.hold`. */
+function holdCall({ backlog, openCalls }: RpcOptions, identity: string, peer: RpcPeer): AbortSignal {
+  if (peer.isClosed) return AbortSignal.abort(cancelled())
+  const controller = new AbortController()
+  const fail = (error: Error): void => controller.abort(error)
+  const remove = openCalls.add(identity, { kind: 'stream', fail, end: () => fail(shuttingDown()) })
+  peer.onClose(() => {
+    remove()
+    fail(cancelled())
+  })
+  reserveCall(backlog, peer, 0, true)?.()
+  peer.noteHold?.()
+  return controller.signal
+}
+
+const submitters: ProxyHandler<AdmittedCall> = {
   get: (call, name) => (input: unknown) => call.submitCommand(name as string, input),
 }
 
 /** A call whose client is authenticated. Its adapter calls `respond` or `stream`, and reports its own errors with `fail`. */
-export class OpenCall implements RpcCall, Sender {
+export class AdmittedCall implements RpcCall, Sender {
   readonly identity: Identity
-  readonly #calls: RpcCalls
+  readonly #rpc: RpcHost
   readonly #request: AuditedRequest
   readonly #peer: RpcPeer
   #trail!: AuditTrail
   #signal: AbortSignal | null = null
 
   /** @throws {RequestError} `forbidden` */
-  constructor(calls: RpcCalls, method: RpcRule, request: AuditedRequest, peer: RpcPeer) {
+  constructor(rpc: RpcHost, method: RpcRule, request: AuditedRequest, peer: RpcPeer) {
     this.identity = request.identity
-    this.#calls = calls
+    this.#rpc = rpc
     this.#request = request
     this.#peer = peer
     this.#check(method, method.role)
@@ -238,11 +215,11 @@ export class OpenCall implements RpcCall, Sender {
   }
 
   submitCommand(name: string, input: unknown): Promise<unknown> {
-    const { node } = this.#calls.served as RpcInterface
+    const { node } = this.#rpc.served as RpcInterface
     // A call that has waited must be able to give up its place, also when its client has gone.
     const sender =
       this.#signal === null ? this : { identity: this.identity, isClosed: false, onClose: () => () => {} }
-    return this.#calls.options.window.run(sender, node.qualify(name), (onApplied) =>
+    return this.#rpc.options.window.run(sender, node.qualify(name), (onApplied) =>
       node.submitCommand(name, input, { caller: callerOf(this.identity), onApplied }),
     )
   }
@@ -256,20 +233,20 @@ export class OpenCall implements RpcCall, Sender {
   }
 
   hold(): AbortSignal {
-    this.#signal ??= this.#calls.hold(this.identity.name, this.#peer)
+    this.#signal ??= holdCall(this.#rpc.options, this.identity.name, this.#peer)
     return this.#signal
   }
 
   inTurn<Result>(task: () => Result, stage: Stage = 'begin'): Result | Promise<Result> {
-    return this.#calls.options.scheduler.call(this.#peer.client, stage, task)
+    return this.#rpc.options.scheduler.call(this.#peer.client, stage, task)
   }
 
   reserve(bytes: number): () => void {
-    return this.#calls.options.backlog.reserve(clientName(this.#peer.client), bytes)
+    return this.#rpc.options.backlog.reserve(clientName(this.#peer.client), bytes)
   }
 
   keepState(): void {
-    const { backlog, replica } = this.#calls.options
+    const { backlog, replica } = this.#rpc.options
     countOldState(backlog, replica, this.#peer)
   }
 
@@ -327,11 +304,11 @@ export class OpenCall implements RpcCall, Sender {
 
   /** Writes the status of an error to the audit, unless the call already has one. */
   fail(error: unknown): void {
-    this.#trail.end(this.#calls.served?.explain(error, {})?.status ?? 500)
+    this.#trail.end(this.#rpc.served?.explain(error, {})?.status ?? 500)
   }
 
   #check(method: RpcRule, role: Role | null): void {
-    this.#trail = this.#calls.options.audit.follow(() => this.#request, toAuditRule(method, role))
+    this.#trail = this.#rpc.options.audit.follow(() => this.#request, toAuditRule(method, role))
     try {
       checkRule(this.identity, toRule(role))
     } catch (error) {
@@ -345,8 +322,11 @@ export class OpenCall implements RpcCall, Sender {
     const rule = toAuditRule(method, role)
     const shown = (rule && method.audit?.(request)) ?? {}
     this.#trail.start(rule && { ...rule, fields: Object.keys(shown) }, () => shown)
-    return reserveCall(this.#calls.options.backlog, this.#peer, estimateInputBytes(size), false)
+    return reserveCall(this.#rpc.options.backlog, this.#peer, estimateInputBytes(size), false)
   }
 }
 
 const cancelled = (): RpcError => new RpcError('cancelled', 'The client has cancelled the call')
+
+const shuttingDown = (): QuorateError =>
+  new QuorateError('Closed', 'This node is shutting down', { outcome: 'unapplied' })

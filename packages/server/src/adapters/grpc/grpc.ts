@@ -15,11 +15,11 @@ import type { FairScheduler, Stage } from '../../overload/fair-scheduler.ts'
 import type { JsonSize } from '../../overload/json-values.ts'
 import type { Log } from '../../overload/log-limits.ts'
 import { cutHttp2Frames, PacedSocket } from '../../overload/paced-socket.ts'
-import { OpenCall, type RpcCalls, RpcError, type RpcInterface, type RpcMethod } from './calls.ts'
+import { AdmittedCall, RpcError, type RpcHost, type RpcInterface, type RpcMethod } from './calls.ts'
 import { Exchange, ExchangePeer } from './exchange.ts'
 
 export interface GrpcOptions {
-  readonly calls: RpcCalls
+  readonly rpc: RpcHost
   readonly admission: Admission
   readonly scheduler: FairScheduler
   readonly backlog: Backlog
@@ -66,7 +66,7 @@ export class GrpcServer {
 
   /** Takes over a connection that speaks HTTP/2. */
   serve(socket: Socket): void {
-    if (this.#options.calls.served === null) return void socket.destroy()
+    if (this.#options.rpc.served === null) return void socket.destroy()
     // A client whose host has died would otherwise keep its watches for ever.
     socket.setKeepAlive(true, 30_000)
     socket.allowHalfOpen = false
@@ -111,8 +111,8 @@ export class GrpcServer {
       stream.close(constants.NGHTTP2_HTTP_1_1_REQUIRED)
       return
     }
-    const { calls, scheduler, backlog } = this.#options
-    const served = calls.served as RpcInterface
+    const { rpc, scheduler, backlog } = this.#options
+    const served = rpc.served as RpcInterface
     const exchange = new Exchange(stream, headers, connection, backlog)
     this.#exchanges.set(exchange, true)
     exchange.onEnd(() => this.#exchanges.delete(exchange))
@@ -138,7 +138,7 @@ export class GrpcServer {
     }
   }
 
-  async #serveCall(exchange: Exchange, method: RpcMethod, call: OpenCall, served: RpcInterface) {
+  async #serveCall(exchange: Exchange, method: RpcMethod, call: AdmittedCall, served: RpcInterface) {
     const { scheduler, backpressure } = this.#options
     const bytesMax = method.requestBytesMax ?? served.requestBytesMax()
     const decode = (bytes: Buffer): never => {
@@ -188,8 +188,8 @@ export class GrpcServer {
     exchange: Exchange,
     headers: IncomingHttpHeaders,
     served: RpcInterface,
-  ): Promise<[RpcMethod, OpenCall]> {
-    const { calls, admission, checkConnection } = this.#options
+  ): Promise<[RpcMethod, AdmittedCall]> {
+    const { rpc, admission, checkConnection } = this.#options
     const { socket, session, address } = connection
     const path = headers[':path'] ?? ''
     this.#noteRejection(connection)
@@ -199,7 +199,7 @@ export class GrpcServer {
     const peer = new ExchangePeer(exchange)
     if (method.role === null) {
       connection.rejections -= 1
-      return [method, new OpenCall(calls, method, { ...request, identity: anonymous }, peer)]
+      return [method, new AdmittedCall(rpc, method, { ...request, identity: anonymous }, peer)]
     }
     // python-etcd3 sends its token twice, and Node.js joins both with a comma and a space.
     const token = readToken(`${headers['token'] ?? headers.authorization ?? ''}`.split(', ')[0])
@@ -211,7 +211,7 @@ export class GrpcServer {
     connection.paced.client = nameAdmitted(identity, address)
     if (!connection.isKnown && !session.destroyed) session.settings({ maxConcurrentStreams: callsMax.known })
     connection.isKnown = true
-    return [method, new OpenCall(calls, method, { ...request, identity }, peer)]
+    return [method, new AdmittedCall(rpc, method, { ...request, identity }, peer)]
   }
 
   /**

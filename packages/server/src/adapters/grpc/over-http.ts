@@ -3,7 +3,7 @@
 import type { FastifyContextConfig, FastifyReply } from 'fastify'
 import { describeRequest } from '../http/access.ts'
 import { HttpPeer } from '../http/requests.ts'
-import { OpenCall, type RpcCalls, type RpcRule, toAuditRule, toRule } from './calls.ts'
+import { AdmittedCall, type RpcHost, type RpcRule, toAuditRule, toRule } from './calls.ts'
 
 /** Like `allow`, for the route of a method. */
 export const allowRpc = (method: RpcRule): { readonly config: FastifyContextConfig } => ({
@@ -11,10 +11,10 @@ export const allowRpc = (method: RpcRule): { readonly config: FastifyContextConf
 })
 
 /** Starts the call of a request to such a route. From now on, the call writes the audit, and has the only copy of its input. */
-export function beginHttpCall(calls: RpcCalls, method: RpcRule, reply: FastifyReply): OpenCall {
+export function beginHttpCall(rpc: RpcHost, method: RpcRule, reply: FastifyReply): AdmittedCall {
   const { request } = reply
   const peer = new HttpPeer(reply)
   request.isDispatched = true
   request.body = undefined
-  return new OpenCall(calls, method, { ...describeRequest(request), identity: peer.identity }, peer)
+  return new AdmittedCall(rpc, method, { ...describeRequest(request), identity: peer.identity }, peer)
 }

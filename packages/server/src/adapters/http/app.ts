@@ -18,7 +18,7 @@ import { Backpressure } from '../../overload/backpressure.ts'
 import { bodyBytesMax } from '../../overload/limits.ts'
 import type { Log } from '../../overload/log-limits.ts'
 import type { ServiceNode } from '../../service/service-node.ts'
-import type { RpcCalls } from '../grpc/calls.ts'
+import { createRpcHost } from '../grpc/calls.ts'
 import { GrpcServer } from '../grpc/grpc.ts'
 import { Endpoint, type EndpointOptions } from '../tls/endpoint.ts'
 import { addWebSocketRoute } from '../websocket/route.ts'
@@ -37,7 +37,6 @@ import type { Routes } from './schemas.ts'
 
 export interface AppOptions extends AccessOptions, DispatcherOptions {
   readonly admission: Admission
-  readonly rpc: RpcCalls
   /** The URLs of this node, which the application sets, and of all nodes. */
   readonly status: { url: string | null; readonly urls: readonly string[] }
   /** Title of the OpenAPI document. */
@@ -70,7 +69,7 @@ export interface AccessOptions extends EndpointOptions {
  * Opens the application of a node. It does not listen yet. When it closes, it first responds to all requests that wait.
  */
 export async function openApp(node: ServiceNode, options: AppOptions): Promise<HttpAdapter> {
-  const { admission, audit, backlog, failures, rpc, scheduler, status, title, log } = options
+  const { admission, audit, backlog, failures, scheduler, status, title, log } = options
   const { insecure = false, allowedHosts = [], unreadMs = 60_000 } = options
   const app = serverOf(node.nodeid, log).withTypeProvider<ZodTypeProvider>()
   const requestLog = failures.log
@@ -113,7 +112,8 @@ export async function openApp(node: ServiceNode, options: AppOptions): Promise<H
   const backpressure = new Backpressure(backlog)
   const checkConnection = (socket: Socket): void => checkEncrypted(socket, endpoint)
   const shared = { admission, scheduler, backlog, backpressure, unreadMs, checkConnection }
-  const grpc = new GrpcServer({ ...shared, calls: rpc, log: requestLog })
+  const rpc = createRpcHost(options)
+  const grpc = new GrpcServer({ ...shared, rpc, log: requestLog })
   app.server.on('http2', (socket: Socket) => grpc.serve(socket))
   app.addHook('preClose', async () => grpc.close(node.limits.deadlineMs))
   const closing = new AbortController()
@@ -127,7 +127,7 @@ export async function openApp(node: ServiceNode, options: AppOptions): Promise<H
     await app.register(async (own: Routes) => addOperationRoutes(own, dispatcher))
     addWebSocketRoute(app, { ...shared, dispatcher, failures, names, observe, closing: closing.signal })
     pageRoutes(app)
-    await addHandWrittenRoutes(app, dispatcher, options)
+    await addHandWrittenRoutes(app, dispatcher, { ...options, rpc })
     rejectMethods()
     // The last hook runs first: the routes close only after their last connection.
     app.addHook('onClose', () => port.close())
@@ -225,7 +225,7 @@ function closeConnectionsAtEnd(
   app: FastifyInstance,
   node: ServiceNode,
   port: Port,
-  { polls, streams, rpc }: AppOptions,
+  { openCalls }: AppOptions,
 ): void {
   const { server } = app
   let [isEnding, hasLingered] = [false, false]
@@ -243,9 +243,7 @@ function closeConnectionsAtEnd(
   }
   app.addHook('preClose', async () => {
     isEnding = true
-    polls.end()
-    streams.end()
-    rpc.end()
+    openCalls.end()
     // The timer runs even if the server has closed, because connections of the operator's socket can still be open.
     setTimeout(() => server.closeAllConnections(), node.limits.deadlineMs).unref()
     await Promise.race([port.close(), linger()])

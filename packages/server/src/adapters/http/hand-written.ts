@@ -7,7 +7,7 @@ import type { Dispatcher, DispatcherOptions } from '../../dispatch/dispatcher.ts
 import type { Instance } from '../../dispatch/services.ts'
 import type { Call } from '../../service/call.ts'
 import type { ServiceNode } from '../../service/service-node.ts'
-import type { RpcCalls } from '../grpc/calls.ts'
+import type { RpcHost } from '../grpc/calls.ts'
 import { HttpPeer, readCall } from './requests.ts'
 import type { Routes } from './schemas.ts'
 
@@ -27,7 +27,7 @@ export interface RouteHost<M extends Machine = Machine, Context = unknown> {
   /** The result of the service's `setup`. */
   readonly context: Context
   /** Remote procedure calls. To speak gRPC, set `rpc.served`. */
-  readonly rpc: RpcCalls
+  readonly rpc: RpcHost
   /**
    * Runs code as that of an operation: with the caller, the header `Idempotency-Key`, `?stale` and the service's
    * `statuses`. The input of each command must follow from the request alone.

@@ -29,7 +29,7 @@ export const stale = strict({
     .describe('true: this node responds from its own state, which may be out of date'),
 })
 
-/** The query of a request whose response may be delayed: see `Polls.hold`. */
+/** The query of a request whose response may be delayed: see `holdPoll`. */
 export const hold = strict({
   holdMs: z.coerce
     .number()

@@ -4,7 +4,7 @@ import type { Problem } from '@quorate/client'
 import type { Replica } from '@quorate/core'
 import type { FileStorage } from '@quorate/storage'
 import { Counter, exponentialBuckets, Gauge, Histogram, type Registry } from 'prom-client'
-import type { Polls } from '../../dispatch/polls.ts'
+import type { OpenCalls } from '../../dispatch/open-calls.ts'
 import { cliName } from '../../service/cli-name.ts'
 import { addGauges } from '../../service/metrics.ts'
 import type { ServiceNode } from '../../service/service-node.ts'
@@ -12,7 +12,11 @@ import type { Link } from '../status/links.ts'
 import { notices } from '../status/warnings.ts'
 
 /** Measures the replica and its group. @param listProblems returns all present problems */
-export function measure(node: ServiceNode, polls: Polls, listProblems: () => readonly Problem[]): void {
+export function measure(
+  node: ServiceNode,
+  openCalls: OpenCalls,
+  listProblems: () => readonly Problem[],
+): void {
   const { replica, metrics } = node
   addGauges(metrics, 'quorate_', {
     primary: ['1 if this node is part of a majority', () => Number(node.hasMajority)],
@@ -27,7 +31,7 @@ export function measure(node: ServiceNode, polls: Polls, listProblems: () => rea
     applied_index: ['Index of the last applied entry', () => replica.status.applied],
     open_commands: ['Commands of this node without a response', () => replica.status.pending.commands],
     open_reads: ['Reads of this node without a response', () => replica.status.pending.reads],
-    polls: ['Long polls of this node without a response', () => polls.count],
+    polls: ['Long polls of this node without a response', () => openCalls.count('poll')],
   })
   measureProblems(metrics, listProblems)
 }
