@@ -22,7 +22,7 @@ const node = await openNode(service, {
   voters: [1],
   limits: { deadlineMs: 60_000 },
   // The default follows from the heap, and so from the host. This one is that of a heap of about 340 MB.
-  backlogBytesMax: 48 * 2 ** 20,
+  callMemoryBytesMax: 48 * 2 ** 20,
   history: { entriesMax: keptEntries },
   log: null,
 })

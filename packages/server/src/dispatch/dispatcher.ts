@@ -11,15 +11,14 @@ import { checkRule } from '../access/rules.ts'
 import type { UserSource } from '../access/users.ts'
 import { isUser } from '../access/users.ts'
 import type { RequestError } from '../errors.ts'
-import type { Backlog } from '../overload/backlog.ts'
+import type { CallMemory } from '../overload/call-memory.ts'
+import { type CountedPeer, estimateInputBytes, reserveCall } from '../overload/call-sizes.ts'
 import type { CommandWindow } from '../overload/command-window.ts'
-import type { Requester } from '../overload/fair-scheduler.ts'
 import type { JsonSize } from '../overload/json-values.ts'
 import type { Call, QueryCall } from '../service/call.ts'
 import type { AnyOperation } from '../service/operation.ts'
 import type { Audit, AuditedRequest } from './audit.ts'
 import { CommandCall, ReadCall, versionSwitched } from './call.ts'
-import { estimateInputBytes, reserveCall } from './call-memory.ts'
 import type { StreamOptions } from './event-streams.ts'
 import type { Failures } from './failures.ts'
 import { blameQuery } from './failures.ts'
@@ -32,14 +31,7 @@ import { auditRuleOf, findOperation, findRunning, listTargets, ruleOf } from './
 import { openWatch } from './watches.ts'
 
 /** The client of a call, as its adapter knows it. */
-export interface Peer extends Pick<QueryCall, 'identity' | 'address' | 'credential' | 'isClosed'> {
-  /** The client in whose turns the call runs: see `FairScheduler`. */
-  readonly client: Requester
-  /** Estimated memory of the call, apart from its input and its response. */
-  readonly bytes: number
-  /** Calls the listener once `isClosed`. Returns a function that removes it. */
-  onClose(listener: () => void): () => void
-}
+export interface Peer extends CountedPeer, Pick<QueryCall, 'identity' | 'address' | 'credential'> {}
 
 export interface CallRequest {
   readonly peer: Peer
@@ -61,7 +53,7 @@ export type CallResult = string | Buffer | Readable
 export interface DispatcherOptions extends StreamOptions, Pick<PollOptions, 'limits'> {
   readonly replica: Replica
   readonly audit: Audit
-  readonly backlog: Backlog
+  readonly memory: CallMemory
   readonly failures: Failures
   readonly window: CommandWindow
 }
@@ -145,11 +137,11 @@ export class Dispatcher {
     request: CallRequest,
     code: (call: Call) => Result,
   ): Promise<Awaited<Result>> {
-    const { backlog, failures, scheduler, window } = this.#options
+    const { memory, failures, scheduler, window } = this.#options
     const call = new CommandCall(instance, request, null, scheduler, window)
     let release: (() => void) | null = null
     try {
-      release = reserveCall(backlog, request.peer, estimateInputBytes(request.bodySize), false)
+      release = reserveCall(memory, request.peer, estimateInputBytes(request.bodySize), false)
       return (await call.finish(code(call))) as Awaited<Result>
     } catch (error) {
       throw failures.describe(error, { statuses: instance.version.statuses, progress: call.fail() })
@@ -172,14 +164,14 @@ export class Dispatcher {
   }
 
   async #run(checked: CheckedCall): Promise<CallResult> {
-    const { backlog, failures, scheduler, window } = this.#options
+    const { memory, failures, scheduler, window } = this.#options
     const { instance, operation, name, request, input } = checked
     const isCommand = operation.kind === 'commands'
     const command = isCommand ? new CommandCall(instance, request, checked, scheduler, window) : null
     const waits = request.holdMs > 0 || operation.kind === 'watches'
     let release: (() => void) | null = null
     try {
-      release = reserveCall(backlog, request.peer, estimateInputBytes(request.bodySize), waits)
+      release = reserveCall(memory, request.peer, estimateInputBytes(request.bodySize), waits)
       if (operation.kind === 'watches') return await openWatch({ ...checked, operation }, this.#options)
       const call = command ?? new ReadCall(instance, request, name, scheduler)
       const run = (hold: AbortSignal | null): unknown => {

@@ -222,7 +222,7 @@ export async function deploy(first: Service, next?: Service) {
     log,
     limits: patientLimits,
     insecure: false,
-    backlogBytesMax: 2 ** 27,
+    callMemoryBytesMax: 2 ** 27,
   })
   for (const role of ['reader', 'client', 'operator'] as const)
     await group.createToken(role, { role, token: role })

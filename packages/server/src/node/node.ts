@@ -40,7 +40,7 @@ import { StreamPacer } from '../dispatch/event-streams.ts'
 import { Failures } from '../dispatch/failures.ts'
 import { OpenCalls } from '../dispatch/open-calls.ts'
 import type { App } from '../foreign-types.ts'
-import { Backlog } from '../overload/backlog.ts'
+import { CallMemory } from '../overload/call-memory.ts'
 import { CommandWindow } from '../overload/command-window.ts'
 import { FairScheduler } from '../overload/fair-scheduler.ts'
 import { type HttpLimits, httpLimits } from '../overload/limits.ts'
@@ -91,10 +91,10 @@ export interface NodeOptions extends AccessOptions {
   /** First values of the settings `http.*`. Ignored if there is a `map`, which then sets them. */
   readonly limits?: Partial<HttpLimits>
   /**
-   * Memory that the node keeps for its clients' calls, in bytes: waits, streams, inputs and unread responses. Default: an
-   * eighth of the heap. Lower it if a process has several nodes, or needs its heap for other work.
+   * Memory that the node keeps for its clients' calls, in bytes: waits, streams, inputs, calls on WebSockets and unread
+   * responses. Default: an eighth of the heap. Lower it if a process has several nodes, or needs its heap for other work.
    */
-  readonly backlogBytesMax?: number
+  readonly callMemoryBytesMax?: number
   /**
    * Receives errors, the audit, and a line for each event of the timeline. `null` discards
    * them. Default: errors and warnings go to stdout as JSON.
@@ -241,7 +241,7 @@ async function open<M extends Machine>(
   const hasMajority = (): boolean => majority.isPresent
   const openCalls = new OpenCalls(limits)
   const scheduler = new FairScheduler()
-  const backlog = new Backlog(options.backlogBytesMax)
+  const memory = new CallMemory(options.callMemoryBytesMax)
   const window = new CommandWindow(() => limits().deadlineMs)
   const majority = keep(
     new Majority(
@@ -296,7 +296,7 @@ async function open<M extends Machine>(
   const dispatching = {
     replica,
     audit: new Audit(log),
-    backlog,
+    memory,
     failures,
     limits,
     majority,

@@ -1,10 +1,10 @@
-// Delays the long responses of a client that is still reading earlier ones, so that the backlog does not disconnect it.
+// Delays the long responses of a client that is still reading earlier ones, so that the node need not disconnect it (C6.5).
 //
 // The length of a response is known only once it is encoded. If it does not fit then, the node drops it, and builds it
 // again when there is room. So a call that waits keeps only its request.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Backlog, Holder } from './backlog.ts'
+import type { CallMemory, Holder } from './call-memory.ts'
 import { findKind } from './clients.ts'
 
 const defaultLongBytes = 64 * 1024
@@ -22,11 +22,11 @@ const decodedFactor = 16
 export interface Responder extends Pick<Holder, 'client'> {
   /** False once the client has gone. */
   readonly isOpen: boolean
-  /** A response that has made no progress for this long does not delay this call. The backlog ends it if it needs the room. */
+  /** A response that has made no progress for this long does not delay this call. The node ends it if it needs the room. */
   readonly stalledMs: number
   /** Shorter responses never wait. Default: 64 KiB. */
   readonly longBytes?: number
-  /** Counts these bytes in the backlog, until the response replaces them. */
+  /** Counts these bytes in the memory for calls, until the response replaces them. */
   keep(bytes: number): void
 }
 
@@ -38,7 +38,7 @@ export interface RepeatableResponse<Message> {
    * @param mustWait if this is true for a lower bound of the length, `build` may return that bound and skip the encoding
    */
   build(mustWait: (length: number) => boolean): Message | Promise<Message | number>
-  /** Must add the message to the backlog before it returns. */
+  /** Must count the message in the memory for calls before it returns. */
   send(message: Message): void
 }
 
@@ -51,12 +51,12 @@ interface Waiter {
 }
 
 export class Backpressure {
-  readonly #backlog: Backlog
+  readonly #memory: CallMemory
   /** The calls that wait, by client. */
   readonly #queues = new Map<string, Set<Waiter>>()
 
-  constructor(backlog: Backlog) {
-    this.#backlog = backlog
+  constructor(memory: CallMemory) {
+    this.#memory = memory
   }
 
   /** Sends a response, unless its client leaves while it waits. @throws the errors of `build` */
@@ -99,7 +99,7 @@ export class Backpressure {
     for (const first of queue) {
       while (first.call.isOpen && !this.#hasRoom(first.call, first.bytes)) {
         await sleep(pollMs)
-        // The backlog no longer counts a call whose client has left.
+        // The memory for calls no longer counts a call whose client has left.
         for (const each of queue)
           if (!each.call.isOpen && each !== first && queue.delete(each)) void each.finish()
       }
@@ -111,12 +111,12 @@ export class Backpressure {
 
   /** A client without a response in flight always has room. Otherwise, others could starve it by reading slowly. */
   #hasRoom({ client, stalledMs, longBytes = defaultLongBytes }: Responder, bytes: number): boolean {
-    const all = this.#backlog.heldBytes + bytes
-    if (all <= Math.min(windowBytes, this.#backlog.heldBytesMax)) return true
-    const own = this.#backlog.countActive(client, longBytes, performance.now() - stalledMs)
+    const all = this.#memory.heldBytes + bytes
+    if (all <= Math.min(windowBytes, this.#memory.heldBytesMax)) return true
+    const own = this.#memory.countActive(client, longBytes, performance.now() - stalledMs)
     if (own === 0) return true
     if (own + bytes > windowBytes) return false
-    const excess = all + windowBytes - this.#backlog.heldBytesMax
-    return excess <= 0 || (findKind(client) !== 'strangers' && excess <= this.#backlog.countBorrowed())
+    const excess = all + windowBytes - this.#memory.heldBytesMax
+    return excess <= 0 || (findKind(client) !== 'strangers' && excess <= this.#memory.countBorrowed())
   }
 }

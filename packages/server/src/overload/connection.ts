@@ -4,7 +4,7 @@
 
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
-import type { Backlog, Holder } from './backlog.ts'
+import type { CallMemory, Holder } from './call-memory.ts'
 import { nameStranger } from './clients.ts'
 import type { FairScheduler } from './fair-scheduler.ts'
 
@@ -57,7 +57,7 @@ export class Connection implements Holder {
   readonly #address: string
   readonly #socket: HttpSocket
   readonly #scheduler: FairScheduler
-  readonly #backlog: Backlog
+  readonly #memory: CallMemory
   readonly #parse: (bytes: Buffer) => void
   #request: IncomingMessage | null = null
   /** At most 2: the bytes that complete a body can include the head of the next request. */
@@ -72,17 +72,17 @@ export class Connection implements Holder {
   #response: Buffer | null = null
 
   /** @param socket a new connection, on which the HTTP server already listens */
-  constructor(socket: Socket, scheduler: FairScheduler, backlog: Backlog) {
+  constructor(socket: Socket, scheduler: FairScheduler, memory: CallMemory) {
     this.#address = nameStranger(socket.remoteAddress)
     this.client = this.#address
     this.#socket = socket
     this.#scheduler = scheduler
-    this.#backlog = backlog
+    this.#memory = memory
     // The server has just added its listener. Earlier ones belong to whoever accepted the connection.
     this.#parse = socket.listeners('data').at(-1) as (bytes: Buffer) => void
     // Once somebody listens to `data`, Node.js no longer passes the bytes directly to its parser.
     socket.off('data', this.#parse).on('data', this.#receive)
-    socket.once('close', () => backlog.delete(this))
+    socket.once('close', () => memory.delete(this))
   }
 
   /** Call this for each request that the parser reports. */
@@ -93,7 +93,7 @@ export class Connection implements Holder {
     response.on('close', this.#end)
   }
 
-  /** Records what the node keeps of the current response. See `Backlog.set`. */
+  /** Records what the node keeps of the current response. See `CallMemory.set`. */
   keep(bytes: number, response: Buffer | null = null): void {
     this.#unreadBytes = bytes
     this.#response = response
@@ -117,7 +117,7 @@ export class Connection implements Holder {
   release(): void {
     this.#isReleased = true
     this.#socket.off('data', this.#receive).setTimeout(0)
-    this.#backlog.delete(this)
+    this.#memory.delete(this)
   }
 
   /** True if no response is due, or if the only open request lacks some of its body. */
@@ -176,6 +176,6 @@ export class Connection implements Holder {
   #account(): void {
     const { destroyed, readableLength } = this.#socket
     if (!destroyed && !this.#isReleased)
-      this.#backlog.set(this, readableLength + this.#partialBytes + this.#unreadBytes, this.#response)
+      this.#memory.set(this, readableLength + this.#partialBytes + this.#unreadBytes, this.#response)
   }
 }

@@ -4,8 +4,8 @@ import { setImmediate as turn } from 'node:timers/promises'
 import { test } from 'uvu'
 import { equal, is, ok, throws } from 'uvu/assert'
 import { RequestError } from '../errors.ts'
-import { Backlog } from './backlog.ts'
 import { Backpressure } from './backpressure.ts'
+import { CallMemory } from './call-memory.ts'
 import { FairScheduler } from './fair-scheduler.ts'
 import { Quota } from './limits.ts'
 
@@ -49,39 +49,39 @@ for (const [many, one] of [
     ok(order.indexOf(one) <= 2, `${order}`)
   })
 
-test('users who fill the backlog lose their own connections, although an operator has the longest request', () => {
-  const backlog = new Backlog(800_000)
+test('users who fill the memory for calls lose their own connections, although an operator has the longest request', () => {
+  const memory = new CallMemory(800_000)
   const lost: string[] = []
   const hold = (client: string, bytes: number): void =>
-    backlog.set({ client, disconnect: () => lost.push(client) }, bytes)
+    memory.set({ client, disconnect: () => lost.push(client) }, bytes)
   for (let count = 0; count < 39; count++) hold(`identity user:${count}`, 20_000)
   hold('identity root', 100_000)
   equal([lost.length, lost.includes('identity root')], [9, false])
 })
 
-/** Fills a backlog of 32 MiB with the unread responses of many addresses. */
+/** Fills a memory for calls of 32 MiB with the unread responses of many addresses. */
 function fillWithStrangers() {
-  const backlog = new Backlog(32 * 1024 * 1024)
+  const memory = new CallMemory(32 * 1024 * 1024)
   const lost: string[] = []
   const hold = (client: string, bytes: number): void =>
-    backlog.set({ client, disconnect: () => lost.push(client) }, bytes)
+    memory.set({ client, disconnect: () => lost.push(client) }, bytes)
   for (let count = 0; count < 300; count++) hold(`address ${count}`, 100_000)
-  return { backlog, lost, hold }
+  return { memory, lost, hold }
 }
 
 test('strangers lose their connections first, unless they keep little', () => {
-  const { backlog, lost, hold } = fillWithStrangers()
+  const { memory, lost, hold } = fillWithStrangers()
   for (let count = 0; count < 25; count++) hold('identity root', 1_000_000)
   equal([lost.length > 200, lost.includes('identity root')], [true, false])
   for (let count = 0; count < 25; count++) hold('identity root', 1_000_000)
   const strangers = 300 - lost.filter((client) => client !== 'identity root').length
-  ok(strangers >= 20 && strangers <= 21 && backlog.bytes <= backlog.bytesMax, `${strangers}`)
+  ok(strangers >= 20 && strangers <= 21 && memory.bytes <= memory.bytesMax, `${strangers}`)
 })
 
 test('the unread responses of strangers do not delay the long responses of an identity', async () => {
-  const { backlog, hold } = fillWithStrangers()
+  const { memory, hold } = fillWithStrangers()
   const call = { client: 'identity root', isOpen: true, stalledMs: 600_000, keep() {} }
-  const backpressure = new Backpressure(backlog)
+  const backpressure = new Backpressure(memory)
   let sent = 0
   const send = ({ length }: string): void => {
     hold(call.client, length)
@@ -95,10 +95,10 @@ test('the unread responses of strangers do not delay the long responses of an id
   is(sent, 5)
 })
 
-test('all strangers together reserve only a sixteenth of the backlog', () => {
-  const backlog = new Backlog(1_600_000)
-  for (let count = 0; count < 10; count++) backlog.reserve(`address ${count}`, 10_000)
-  throws(() => backlog.reserve('address 10', 10_000), /no memory left/)
+test('all strangers together reserve only a sixteenth of the memory for calls', () => {
+  const memory = new CallMemory(1_600_000)
+  for (let count = 0; count < 10; count++) memory.reserve(`address ${count}`, 10_000)
+  throws(() => memory.reserve('address 10', 10_000), /no memory left/)
 })
 
 test.run()

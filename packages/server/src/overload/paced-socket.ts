@@ -3,7 +3,7 @@
 
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
-import type { Backlog, Holder } from './backlog.ts'
+import type { CallMemory, Holder } from './call-memory.ts'
 import { nameStranger } from './clients.ts'
 import type { FairScheduler } from './fair-scheduler.ts'
 
@@ -17,17 +17,17 @@ export class PacedSocket extends Duplex implements Holder {
   client: string
   readonly #socket: Socket
   readonly #scheduler: FairScheduler
-  readonly #backlog: Backlog
+  readonly #memory: CallMemory
   readonly #cut: Cut
   #unparsed: Buffer = none
   #isWanted = false
 
-  constructor(socket: Socket, scheduler: FairScheduler, backlog: Backlog, cut: Cut) {
+  constructor(socket: Socket, scheduler: FairScheduler, memory: CallMemory, cut: Cut) {
     super({ readableHighWaterMark: 0 })
     this.client = nameStranger(socket.remoteAddress)
     this.#socket = socket
     this.#scheduler = scheduler
-    this.#backlog = backlog
+    this.#memory = memory
     this.#cut = cut
     socket.on('readable', () => this.#continue()).once('close', () => this.destroy())
   }
@@ -55,7 +55,7 @@ export class PacedSocket extends Duplex implements Holder {
 
   override _destroy(error: Error | null, done: (error: Error | null) => void): void {
     this.#unparsed = none
-    this.#backlog.delete(this)
+    this.#memory.delete(this)
     this.#socket.destroy()
     done(error)
   }
@@ -63,7 +63,7 @@ export class PacedSocket extends Duplex implements Holder {
   #continue(): void {
     if (this.destroyed) return
     if (this.#unparsed.length === 0) this.#unparsed = this.#socket.read() ?? this.#unparsed
-    this.#backlog.set(this, this.#unparsed.length + this.#socket.readableLength)
+    this.#memory.set(this, this.#unparsed.length + this.#socket.readableLength)
     if (!this.#isWanted || this.#unparsed.length === 0) return
     this.#isWanted = false
     this.#scheduler.run(this.client, 'begin', () => this.destroyed || this.push(this.#takePiece()))

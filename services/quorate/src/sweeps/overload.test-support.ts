@@ -40,7 +40,7 @@ export function sweepAttacks(front: Front): void {
     equal(refused, expected, 'These reads have not reached the state. Add values for them to `adjustments`')
     await waitUntil(async () => {
       const metrics = await overload.ask('GET', '/metrics')
-      return ['backlog_bytes', 'polls'].every((name) => metrics.includes(`\nquorate_${name} 0\n`))
+      return ['call_memory_bytes', 'polls'].every((name) => metrics.includes(`\nquorate_${name} 0\n`))
     })
   })
   test.run()

@@ -261,9 +261,9 @@ async function checkCoverage(): Promise<void> {
   equal(missing, [])
 }
 
-async function readBacklog(node: StalledNode): Promise<number> {
+async function readCallMemory(node: StalledNode): Promise<number> {
   const { body } = await node.send('GET', '/metrics')
-  return Number(/^quorate_backlog_bytes (\d+)$/m.exec(body)?.[1])
+  return Number(/^quorate_call_memory_bytes (\d+)$/m.exec(body)?.[1])
 }
 
 async function probe(node: StalledNode): Promise<void> {
@@ -281,7 +281,7 @@ async function play(node: StalledNode, each: Case): Promise<void> {
       await stall(node, kind, each.input && { ...each.input, ...more }, token, calls)
     await probe(node)
     await node.untilIdle()
-    hasStalled ||= (await readBacklog(node)) > 0
+    hasStalled ||= (await readCallMemory(node)) > 0
   }
   await prepareLocks(node)
   // A flood would make the node disconnect the first calls, and so free their states.
@@ -300,7 +300,7 @@ async function play(node: StalledNode, each: Case): Promise<void> {
   // Buffers are outside of the heap, so they would not abort the node.
   const withCallsMib = Math.max(afterRoundsMib, await node.ask('memory'))
   node.disconnect()
-  await waitUntil(async () => (await readBacklog(node)) === 0)
+  await waitUntil(async () => (await readCallMemory(node)) === 0)
   await node.untilIdle()
   const keptMib = withCallsMib - (await node.ask('memory'))
   ok(keptMib < heapMib / 4, `The calls have kept ${Math.round(keptMib)} MiB`)

@@ -19,7 +19,7 @@ const key = bytes('a')
 const all = { key: bytes('\0'), range_end: bytes('\0') }
 
 test.before.each(async (context) => {
-  Object.assign(context, await openNodes({ backlogBytesMax: 32 * 2 ** 20 }))
+  Object.assign(context, await openNodes({ callMemoryBytesMax: 32 * 2 ** 20 }))
   context.client = new GrpcClient(context.group.url(1))
 })
 test.after.each(async ({ group, client }) => {
@@ -36,8 +36,8 @@ test('a slow watcher is held back, and gets its progress only after all its even
   await watch.next()
   for (let count = 0; count < 20; count++) await client.ask('KV/Put', { key, value: Buffer.alloc(200_000) })
   await group.node(2).replica.barrier()
-  const [, backlog] = /backlog_bytes (\d+)/.exec(await group.node(2).service.metrics.metrics()) ?? []
-  ok(Number(backlog) < 500_000, backlog)
+  const [, kept] = /call_memory_bytes (\d+)/.exec(await group.node(2).service.metrics.metrics()) ?? []
+  ok(Number(kept) < 500_000, kept)
   watch.send({ progress_request: {} })
   for (let revision = 2; revision <= 21; revision++)
     is((await watch.next()).events[0].kv.mod_revision, revision)
@@ -319,7 +319,7 @@ test('all nodes name one leader. Without a majority, a node names none, and does
   equal(await Promise.all(statuses), [503, 503, 503, 200, 200])
 })
 
-test('a client can send more large requests at once than the backlog holds', async ({ client }) => {
+test('a client can send more large requests at once than the memory for calls holds', async ({ client }) => {
   const request = { key, value: Buffer.alloc(1_000_000), ignore_value: true }
   const responses = await Promise.all(Array.from({ length: 60 }, () => client.ask('KV/Put', request)))
   equal([...new Set(responses.map(({ error }) => error))], ['etcdserver: value is provided'])

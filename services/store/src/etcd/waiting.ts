@@ -42,7 +42,7 @@ export class Reader<Request> {
   readonly #ready: Request[] = []
   #status: 'paused' | 'reading' | 'ended' | { readonly error: unknown } = 'paused'
 
-  /** @param aheadMax how many requests it keeps. They do not count in the node's backlog */
+  /** @param aheadMax how many requests it keeps. They do not count in the node's memory for calls */
   constructor(requests: AsyncIterable<Request>, wakeup: Wakeup, aheadMax: number) {
     this.#aheadMax = aheadMax
     this.#requests = requests[Symbol.asyncIterator]()

@@ -100,7 +100,7 @@ test.before(async () => {
     transport: new MemoryNetwork({ nodes: [1] }).node(1),
     voters: [1],
     limits: { deadlineMs: 60_000 },
-    backlogBytesMax: 2_000_000,
+    callMemoryBytesMax: 2_000_000,
     log: log.logger,
   })
   await node.replica.ready()

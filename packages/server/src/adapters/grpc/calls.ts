@@ -6,13 +6,13 @@ import { type Commands, type Machine, QuorateError } from '@quorate/core'
 import { checkRule, type Role, type Rule } from '../../access/rules.ts'
 import { callerOf } from '../../access/users.ts'
 import { type AuditedRequest, type AuditRule, type AuditTrail, findAuditRule } from '../../dispatch/audit.ts'
+import type { DispatcherOptions } from '../../dispatch/dispatcher.ts'
 import {
   type CountedPeer,
   countOldState,
   estimateInputBytes,
   reserveCall,
-} from '../../dispatch/call-memory.ts'
-import type { DispatcherOptions } from '../../dispatch/dispatcher.ts'
+} from '../../overload/call-sizes.ts'
 import type { Sender } from '../../overload/command-window.ts'
 import { clientName, type Stage } from '../../overload/fair-scheduler.ts'
 import type { JsonSize } from '../../overload/json-values.ts'
@@ -155,7 +155,7 @@ export interface RpcPeer extends CountedPeer {
 
 type RpcOptions = Pick<
   DispatcherOptions,
-  'audit' | 'backlog' | 'openCalls' | 'replica' | 'scheduler' | 'window'
+  'audit' | 'memory' | 'openCalls' | 'replica' | 'scheduler' | 'window'
 >
 
 /** A node, as its remote procedure calls see it. */
@@ -170,11 +170,11 @@ export interface RpcHost {
 export const createRpcHost = (options: RpcOptions): RpcHost => ({
   served: null,
   options,
-  responseBytesMax: Math.floor(options.backlog.bytesMax / 4),
+  responseBytesMax: Math.floor(options.memory.bytesMax / 4),
 })
 
 /** Counts a call as a stream of an identity, until its peer closes (C6.2). Returns the signal of `RpcCall.hold`. */
-function holdCall({ backlog, openCalls }: RpcOptions, identity: string, peer: RpcPeer): AbortSignal {
+function holdCall({ memory, openCalls }: RpcOptions, identity: string, peer: RpcPeer): AbortSignal {
   if (peer.isClosed) return AbortSignal.abort(cancelled())
   const controller = new AbortController()
   const fail = (error: Error): void => controller.abort(error)
@@ -183,7 +183,7 @@ function holdCall({ backlog, openCalls }: RpcOptions, identity: string, peer: Rp
     remove()
     fail(cancelled())
   })
-  reserveCall(backlog, peer, 0, true)?.()
+  reserveCall(memory, peer, 0, true)?.()
   peer.noteHold?.()
   return controller.signal
 }
@@ -242,12 +242,12 @@ export class AdmittedCall implements RpcCall, Sender {
   }
 
   reserve(bytes: number): () => void {
-    return this.#rpc.options.backlog.reserve(clientName(this.#peer.client), bytes)
+    return this.#rpc.options.memory.reserve(clientName(this.#peer.client), bytes)
   }
 
   keepState(): void {
-    const { backlog, replica } = this.#rpc.options
-    countOldState(backlog, replica, this.#peer)
+    const { memory, replica } = this.#rpc.options
+    countOldState(memory, replica, this.#peer)
   }
 
   /** Call this in the client's turn. @param size that of the request */
@@ -322,7 +322,7 @@ export class AdmittedCall implements RpcCall, Sender {
     const rule = toAuditRule(method, role)
     const shown = (rule && method.audit?.(request)) ?? {}
     this.#trail.start(rule && { ...rule, fields: Object.keys(shown) }, () => shown)
-    return reserveCall(this.#rpc.options.backlog, this.#peer, estimateInputBytes(size), false)
+    return reserveCall(this.#rpc.options.memory, this.#peer, estimateInputBytes(size), false)
   }
 }
 

@@ -2,7 +2,7 @@
 // the call follows the last response, in the trailers.
 
 import type { IncomingHttpHeaders, OutgoingHttpHeaders, ServerHttp2Stream } from 'node:http2'
-import type { Backlog, Holder } from '../../overload/backlog.ts'
+import type { CallMemory, Holder } from '../../overload/call-memory.ts'
 import { partLength } from '../../overload/parts.ts'
 import { RpcError, type RpcPeer } from './calls.ts'
 
@@ -13,7 +13,7 @@ const callBytes = 8 * 1024
 
 /**
  * A connection reads longer requests one after the other. Otherwise, a few dozen concurrent ones would exceed the
- * backlog.
+ * memory for calls.
  */
 const longBytes = 4 * partLength
 
@@ -37,7 +37,7 @@ export class Exchange implements Holder {
   readonly #stream: ServerHttp2Stream
   readonly #connection: Holder
   readonly #uploads: Set<Exchange>
-  readonly #backlog: Backlog
+  readonly #memory: CallMemory
   readonly #cleanups: (() => void)[] = []
   #closeListeners: (() => void)[] = []
   #ownBytes = callBytes
@@ -56,12 +56,12 @@ export class Exchange implements Holder {
     stream: ServerHttp2Stream,
     headers: IncomingHttpHeaders,
     { paced, uploads }: Shared,
-    backlog: Backlog,
+    memory: CallMemory,
   ) {
     this.#stream = stream
     this.#connection = paced
     this.#uploads = uploads
-    this.#backlog = backlog
+    this.#memory = memory
     for (const name in headers) this.#ownBytes += name.length + `${headers[name]}`.length
     stream.on('data', (chunk: Buffer) => this.#receive(chunk))
     stream.on('end', () => {
@@ -95,7 +95,7 @@ export class Exchange implements Holder {
     }
   }
 
-  /** Counts further bytes in the backlog, until the call sends its response. */
+  /** Counts further bytes in the memory for calls, until the call sends its response. */
   keep(bytes: number): void {
     this.#unsentBytes = bytes
     this.#account()
@@ -270,7 +270,7 @@ export class Exchange implements Holder {
     // A stream that is paused still receives a window of bytes.
     const windowBytes = this.#uploads.has(this) ? partLength : 0
     if (!this.isOver)
-      this.#backlog.set(this, this.#ownBytes + this.#chunkBytes + this.#unsentBytes + windowBytes)
+      this.#memory.set(this, this.#ownBytes + this.#chunkBytes + this.#unsentBytes + windowBytes)
   }
 
   #end(): void {
@@ -279,7 +279,7 @@ export class Exchange implements Holder {
     this.#endUpload()
     this.#chunks = []
     this.#chunkBytes = 0
-    this.#backlog.delete(this)
+    this.#memory.delete(this)
     this.#wake?.()
     this.#written?.()
     this.#notifyClosed()

@@ -1,15 +1,15 @@
 // gRPC over HTTP/2: https://github.com/grpc/grpc/blob/master/doc/PROTOCOL-HTTP2.md
 //
 // The rules of HTTP hold here, too: each call is authenticated, each of its steps waits for the client's turn, and the
-// bytes that it keeps count in the node's backlog. `node:http2` needs half the CPU time of a gRPC library.
+// bytes that it keeps count in the node's memory for calls. `node:http2` needs half the CPU time of a gRPC library.
 
 import type { ServerHttp2Stream } from 'node:http2'
 import { constants, createServer, type IncomingHttpHeaders, type ServerHttp2Session } from 'node:http2'
 import type { Socket } from 'node:net'
 import { TransientMap } from '@quorate/client/base'
 import { type Admission, anonymous, readToken } from '../../access/admission.ts'
-import type { Backlog } from '../../overload/backlog.ts'
 import type { Backpressure } from '../../overload/backpressure.ts'
+import type { CallMemory } from '../../overload/call-memory.ts'
 import { nameAdmitted } from '../../overload/clients.ts'
 import type { FairScheduler, Stage } from '../../overload/fair-scheduler.ts'
 import type { JsonSize } from '../../overload/json-values.ts'
@@ -22,7 +22,7 @@ export interface GrpcOptions {
   readonly rpc: RpcHost
   readonly admission: Admission
   readonly scheduler: FairScheduler
-  readonly backlog: Backlog
+  readonly memory: CallMemory
   readonly backpressure: Backpressure
   readonly log: Log
   /** How long a call or a connection without an identity may make no progress, in milliseconds. */
@@ -52,7 +52,7 @@ export class GrpcServer {
   readonly #options: GrpcOptions
   readonly #server = createServer({
     settings: { maxConcurrentStreams: callsMax.unknown, maxHeaderListSize: 16 * 1024 },
-    // In megabytes. With the default of 10, one unread response makes good calls fail. The backlog is our limit.
+    // In megabytes. With the default of 10, one unread response makes good calls fail. The memory for calls is our limit.
     maxSessionMemory: 4_096,
   })
   readonly #connections = new Set<Connection>()
@@ -70,7 +70,7 @@ export class GrpcServer {
     // A client whose host has died would otherwise keep its watches for ever.
     socket.setKeepAlive(true, 30_000)
     socket.allowHalfOpen = false
-    const paced = new PacedSocket(socket, this.#options.scheduler, this.#options.backlog, cutHttp2Frames())
+    const paced = new PacedSocket(socket, this.#options.scheduler, this.#options.memory, cutHttp2Frames())
     this.#server.once('session', (session) => {
       const address = socket.remoteAddress ?? 'socket'
       const connection = {
@@ -111,9 +111,9 @@ export class GrpcServer {
       stream.close(constants.NGHTTP2_HTTP_1_1_REQUIRED)
       return
     }
-    const { rpc, scheduler, backlog } = this.#options
+    const { rpc, scheduler, memory } = this.#options
     const served = rpc.served as RpcInterface
-    const exchange = new Exchange(stream, headers, connection, backlog)
+    const exchange = new Exchange(stream, headers, connection, memory)
     this.#exchanges.set(exchange, true)
     exchange.onEnd(() => this.#exchanges.delete(exchange))
     scheduler.run(connection.paced.client, 'begin', () => {

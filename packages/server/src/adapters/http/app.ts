@@ -69,7 +69,7 @@ export interface AccessOptions extends EndpointOptions {
  * Opens the application of a node. It does not listen yet. When it closes, it first responds to all requests that wait.
  */
 export async function openApp(node: ServiceNode, options: AppOptions): Promise<HttpAdapter> {
-  const { admission, audit, backlog, failures, scheduler, status, title, log } = options
+  const { admission, audit, memory, failures, scheduler, status, title, log } = options
   const { insecure = false, allowedHosts = [], unreadMs = 60_000 } = options
   const app = serverOf(node.nodeid, log).withTypeProvider<ZodTypeProvider>()
   const requestLog = failures.log
@@ -109,9 +109,9 @@ export async function openApp(node: ServiceNode, options: AppOptions): Promise<H
   markStale(app)
   readRequests(app)
   endLines(app)
-  const backpressure = new Backpressure(backlog)
+  const backpressure = new Backpressure(memory)
   const checkConnection = (socket: Socket): void => checkEncrypted(socket, endpoint)
-  const shared = { admission, scheduler, backlog, backpressure, unreadMs, checkConnection }
+  const shared = { admission, scheduler, memory, backpressure, unreadMs, checkConnection }
   const rpc = createRpcHost(options)
   const grpc = new GrpcServer({ ...shared, rpc, log: requestLog })
   app.server.on('http2', (socket: Socket) => grpc.serve(socket))
@@ -119,7 +119,7 @@ export async function openApp(node: ServiceNode, options: AppOptions): Promise<H
   const closing = new AbortController()
   app.addHook('preClose', async () => closing.abort())
   closeConnectionsAtEnd(app, node, port, options)
-  boundClients(app, scheduler, backlog, backpressure, node.metrics, unreadMs)
+  boundClients(app, scheduler, memory, backpressure, node.metrics, unreadMs)
   const observe = measureRequests(app, node.metrics)
   await describeRoutes(app, title)
   const rejectMethods = rejectOtherMethods(app)

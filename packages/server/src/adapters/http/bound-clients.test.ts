@@ -25,9 +25,9 @@ let port: number
 let running = 0
 let eventLoopTurns = 0
 let costlyReads = 0
-const backlogBytesMax = 32 * 1024 * 1024
+const callMemoryBytesMax = 32 * 1024 * 1024
 /** Longer than the buffers of a connection. */
-const longBytes = backlogBytesMax / 4
+const longBytes = callMemoryBytesMax / 4
 
 /** The first part would end within a character. */
 const longText = `a${'😀'.repeat(partLength)}`
@@ -53,7 +53,7 @@ const routes = (app: Routes, { node }: RouteHost<typeof counter>): void => {
 test.before(async () => {
   const transport = new MemoryNetwork({ nodes: [1] }).node(1)
   const options = { group: 'g', transport, voters: [1], insecure: true, log: null, limits: patientLimits }
-  node = await openNode(defineService({ machine: counter, routes }), { ...options, backlogBytesMax })
+  node = await openNode(defineService({ machine: counter, routes }), { ...options, callMemoryBytesMax })
   port = Number(new URL(await node.listen(0)).port)
 })
 test.after(async () => {
@@ -71,8 +71,8 @@ function send(requests: string, localAddress = '127.0.0.1'): Socket {
   return socket
 }
 
-async function readBacklog(): Promise<number> {
-  return Number(/^quorate_backlog_bytes (\d+)/m.exec(await node.service.metrics.metrics())?.[1])
+async function readCallMemory(): Promise<number> {
+  return Number(/^quorate_call_memory_bytes (\d+)/m.exec(await node.service.metrics.metrics())?.[1])
 }
 
 test('pipelined requests are all answered, in order and one at a time', async () => {
@@ -137,12 +137,12 @@ test('a client with too many unread answers loses connections, and another clien
   await once(other, 'readable')
   for (let count = 0; count < 8; count++) {
     await once(send(get('/long')), 'readable')
-    ok((await readBacklog()) <= backlogBytesMax)
+    ok((await readCallMemory()) <= callMemoryBytesMax)
   }
-  ok((await readBacklog()) > longBytes)
+  ok((await readCallMemory()) > longBytes)
   ok((await text(other)).length > longBytes)
   node.app.server.closeAllConnections()
-  await waitUntil(async () => (await readBacklog()) === 0)
+  await waitUntil(async () => (await readCallMemory()) === 0)
 })
 
 test.run()

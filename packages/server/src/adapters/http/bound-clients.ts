@@ -1,6 +1,6 @@
 // Keeps clients from exhausting a node, whatever they send and however slowly they read. Each step of a request waits
 // for its client's turn (fair-scheduler.ts): parsing (connection.ts), the handler, the selection from the state (`ServiceNode`),
-// the encoding, and each part of the response (parts.ts). backlog.ts limits the bytes that wait between these steps.
+// the encoding, and each part of the response (parts.ts). call-memory.ts limits the bytes that wait between these steps.
 //
 // All hooks are synchronous, so that they add almost nothing to a request while the node is not busy.
 
@@ -9,8 +9,8 @@ import { Readable } from 'node:stream'
 import type { Identity } from '@quorate/client'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import type { Registry } from 'prom-client'
-import type { Backlog } from '../../overload/backlog.ts'
 import type { Backpressure } from '../../overload/backpressure.ts'
+import type { CallMemory } from '../../overload/call-memory.ts'
 import { nameAdmitted } from '../../overload/clients.ts'
 import { Connection } from '../../overload/connection.ts'
 import { type FairScheduler, nobody, type Requester, type Stage } from '../../overload/fair-scheduler.ts'
@@ -49,21 +49,21 @@ export function releaseSocket(socket: Socket): Socket {
 export function boundClients(
   app: FastifyInstance,
   scheduler: FairScheduler,
-  backlog: Backlog,
+  memory: CallMemory,
   backpressure: Backpressure,
   metrics: Registry,
   unreadMs: number,
 ): void {
   const { server } = app
   addGauges(metrics, 'quorate_', {
-    backlog_bytes: [
-      'Memory that this node keeps for waits, streams, large inputs and unread responses',
-      () => backlog.bytes,
+    call_memory_bytes: [
+      'Memory that this node keeps for calls: waits, streams, large inputs, calls on WebSockets and unread responses',
+      () => memory.bytes,
     ],
-    backlog_limit_bytes: ['Limit of that memory, which follows from the heap', () => backlog.bytesMax],
+    call_memory_limit_bytes: ['Limit of that memory, which follows from the heap', () => memory.bytesMax],
   })
   server.on('connection', (socket: Socket) => {
-    connections.set(socket, new Connection(socket, scheduler, backlog))
+    connections.set(socket, new Connection(socket, scheduler, memory))
   })
   server.on('connection', () => scheduler.noteConnection())
   server.prependListener('request', (request, response) =>

@@ -2,9 +2,9 @@
 
 import type { Machine } from '@quorate/core'
 import type { FastifyReply } from 'fastify'
-import { countOldState } from '../../dispatch/call-memory.ts'
 import type { Dispatcher, DispatcherOptions } from '../../dispatch/dispatcher.ts'
 import type { Instance } from '../../dispatch/services.ts'
+import { countOldState } from '../../overload/call-sizes.ts'
 import type { Call } from '../../service/call.ts'
 import type { ServiceNode } from '../../service/service-node.ts'
 import type { RpcHost } from '../grpc/calls.ts'
@@ -43,9 +43,9 @@ export interface RouteHost<M extends Machine = Machine, Context = unknown> {
 export async function addHandWrittenRoutes(
   app: Routes,
   dispatcher: Dispatcher,
-  { rpc, backlog, replica }: DispatcherOptions & Pick<RouteHost, 'rpc'>,
+  { rpc, memory, replica }: DispatcherOptions & Pick<RouteHost, 'rpc'>,
 ): Promise<void> {
-  const keepState: RouteHost['keepState'] = (reply) => countOldState(backlog, replica, new HttpPeer(reply))
+  const keepState: RouteHost['keepState'] = (reply) => countOldState(memory, replica, new HttpPeer(reply))
   for (const { instances } of dispatcher.services) {
     const instance = instances[0] as Instance
     const { version, node, context } = instance

@@ -17,8 +17,8 @@ import { interrupt } from '../../dispatch/event-streams.ts'
 import { formatFailure } from '../../dispatch/failures.ts'
 import type { Target } from '../../dispatch/services.ts'
 import { RequestError } from '../../errors.ts'
-import type { Backlog, Holder } from '../../overload/backlog.ts'
 import type { Backpressure, Responder } from '../../overload/backpressure.ts'
+import type { CallMemory, Holder } from '../../overload/call-memory.ts'
 import { nameAdmitted } from '../../overload/clients.ts'
 import type { JsonSize } from '../../overload/json-values.ts'
 import { cutPart, measureBytes } from '../../overload/parts.ts'
@@ -33,7 +33,7 @@ import type { PartSource } from './outbox.ts'
 export interface WebSocketOptions extends Pick<DispatcherOptions, 'scheduler' | 'failures'> {
   readonly dispatcher: Dispatcher
   readonly admission: Admission
-  readonly backlog: Backlog
+  readonly memory: CallMemory
   readonly backpressure: Backpressure
   readonly names: OwnNames
   readonly observe: ObserveRequest
@@ -133,7 +133,7 @@ export class WebSocketCall implements Peer, PartSource {
     this.#stream?.destroy()
     this.#connection.forget(this.#id)
     outbox.delete(this)
-    options.backlog.delete(this.client)
+    options.memory.delete(this.client)
     for (const listener of this.#listeners) listener()
   }
 
@@ -289,7 +289,7 @@ export class WebSocketCall implements Peer, PartSource {
   }
 }
 
-/** A call as the scheduler, the backlog and backpressure see it. An overflow ends the call, and not its connection. */
+/** A call as the scheduler, the memory for calls and backpressure see it. An overflow ends the call, and not its connection. */
 class CallHolder implements Holder, Responder {
   client: string
   isOpen = true
@@ -297,16 +297,16 @@ class CallHolder implements Holder, Responder {
   /** Thousands of responses may share the kernel's buffer for one connection. */
   readonly longBytes = 4 * 1024
   readonly #call: WebSocketCall
-  readonly #backlog: Backlog
+  readonly #memory: CallMemory
 
   constructor(call: WebSocketCall, { client, options }: WebSocketConnection) {
     this.client = client
     this.#call = call
-    this.#backlog = options.backlog
+    this.#memory = options.memory
   }
 
   keep(bytes: number, response: Buffer | null = null): void {
-    if (this.isOpen) this.#backlog.set(this, bytes, response)
+    if (this.isOpen) this.#memory.set(this, bytes, response)
   }
 
   disconnect(): void {

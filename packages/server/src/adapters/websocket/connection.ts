@@ -13,14 +13,13 @@ import type { WebSocket } from 'ws'
 import type { Admitted } from '../../access/admission.ts'
 import type { Target } from '../../dispatch/services.ts'
 import { RequestError } from '../../errors.ts'
-import type { Holder } from '../../overload/backlog.ts'
-import type { Budget } from '../../overload/budget.ts'
+import type { Holder } from '../../overload/call-memory.ts'
+import { estimateCallBytes } from '../../overload/call-sizes.ts'
 import { nameAdmitted } from '../../overload/clients.ts'
 import { measureJson } from '../../overload/json-values.ts'
 import type { PacedSocket } from '../../overload/paced-socket.ts'
 import { denialOfForeignPage } from '../http/foreign-page.ts'
 import { WebSocketCall, type WebSocketOptions } from './call.ts'
-import { estimateCallBytes } from './call-budget.ts'
 import { Outbox } from './outbox.ts'
 
 interface Upgraded {
@@ -28,7 +27,6 @@ interface Upgraded {
   readonly socket: PacedSocket
   /** The request of the handshake. */
   readonly request: IncomingMessage
-  readonly budget: Budget
 }
 
 /** While short messages of this total length wait for the client, the node reads no more. */
@@ -53,7 +51,6 @@ const pong = formatMessage(['pong'])
 export class WebSocketConnection implements Holder {
   readonly options: WebSocketOptions
   readonly request: IncomingMessage
-  readonly budget: Budget
   readonly outbox: Outbox
   readonly #webSocket: WebSocket
   readonly #socket: PacedSocket
@@ -74,10 +71,9 @@ export class WebSocketConnection implements Holder {
   #readAtMs = performance.now()
   #usedAtMs = performance.now()
 
-  constructor({ webSocket, socket, request, budget }: Upgraded, options: WebSocketOptions) {
+  constructor({ webSocket, socket, request }: Upgraded, options: WebSocketOptions) {
     this.options = options
     this.request = request
-    this.budget = budget
     this.outbox = new Outbox(webSocket, socket, options.scheduler, this.#update)
     this.#webSocket = webSocket
     this.#socket = socket
@@ -149,7 +145,7 @@ export class WebSocketConnection implements Holder {
 
   /** Counts a call as running, until the returned function is called. */
   countRunning(client: string, bytes: number): () => void {
-    const giveBack = this.budget.take(client, bytes)
+    const giveBack = this.options.memory.countRunning(client, bytes)
     this.#running += 1
     return () => {
       giveBack()
@@ -179,9 +175,9 @@ export class WebSocketConnection implements Holder {
     this.#inboxLength += frame.length
   }
 
-  /** Like a connection of HTTP, this one always has room for one call. */
+  /** Like a connection of HTTP, this one always has room for one call (C6.4). */
   get #mayRead(): boolean {
-    const hasRoom = this.#running === 0 || this.budget.hasRoom(this.client)
+    const hasRoom = this.#running === 0 || this.options.memory.mayRun(this.client)
     return hasRoom && this.outbox.length < unsentLengthMax && !this.#socket.destroyed
   }
 
@@ -195,7 +191,7 @@ export class WebSocketConnection implements Holder {
     if (socket.destroyed) return
     this.#setBusy(this.#inbox.length > 0)
     const bytes = this.#partialBytes + this.#inboxLength + this.outbox.length + socket.writableLength
-    this.options.backlog.set(this, bytes)
+    this.options.memory.set(this, bytes)
     if (this.#stage === 'closing' && this.#calls.size + this.#inbox.length + this.outbox.length === 0)
       this.#webSocket.close(closeCodes.goingAway)
   }
@@ -256,7 +252,7 @@ export class WebSocketConnection implements Holder {
     clearInterval(this.#busyTimer)
     this.#inbox.length = 0
     for (const call of this.#calls.values()) call.close()
-    this.options.backlog.delete(this)
+    this.options.memory.delete(this)
   }
 }
 

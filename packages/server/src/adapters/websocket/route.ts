@@ -14,14 +14,13 @@ import { releaseSocket } from '../http/bound-clients.ts'
 import { denialOfForeignOrigin } from '../http/foreign-page.ts'
 import { failures, type Routes } from '../http/schemas.ts'
 import type { WebSocketOptions } from './call.ts'
-import { createCallBudget } from './call-budget.ts'
 import { WebSocketConnection } from './connection.ts'
 
 /** The parser receives this many bytes in one step. They can be hundreds of frames. */
 const pieceBytes = 4 * 1024
 
 export function addWebSocketRoute(app: Routes, options: WebSocketOptions): void {
-  const { scheduler, backlog, names, unreadMs } = options
+  const { scheduler, memory, names, unreadMs } = options
   const server = new WebSocketServer({
     noServer: true,
     clientTracking: false,
@@ -30,7 +29,6 @@ export function addWebSocketRoute(app: Routes, options: WebSocketOptions): void 
     maxFragments: 256,
   })
   const connections = new Set<WebSocketConnection>()
-  const budget = createCallBudget()
 
   const summary = 'Opens a WebSocket for calls. Without an upgrade, responds as a sign of life'
   app.get(
@@ -44,9 +42,9 @@ export function addWebSocketRoute(app: Routes, options: WebSocketOptions): void 
       const denial = denialOfForeignOrigin(request, names)
       if (denial !== null) throw new RequestError(403, 'forbidden', denial)
       reply.hijack()
-      const socket = new PacedSocket(releaseSocket(request.socket), scheduler, backlog, () => pieceBytes)
+      const socket = new PacedSocket(releaseSocket(request.socket), scheduler, memory, () => pieceBytes)
       server.handleUpgrade(request, socket, Buffer.alloc(0), (webSocket) => {
-        const connection = new WebSocketConnection({ webSocket, socket, request, budget }, options)
+        const connection = new WebSocketConnection({ webSocket, socket, request }, options)
         connections.add(connection)
         socket.once('close', () => connections.delete(connection))
       })

@@ -60,7 +60,10 @@ const service = defineService({
 })
 
 const test = suite('WebSocket')
-const openGroup = (options = {}) => DevGroup.open(service, { log: null, limits: patientLimits, ...options })
+/** Gives one client room for about 2,000 short calls, whatever the heap is. */
+const callMemoryBytesMax = 512 * 2 ** 20
+const openGroup = (options = {}) =>
+  DevGroup.open(service, { log: null, limits: patientLimits, callMemoryBytesMax, ...options })
 const patient = { responseTimeoutMs: 60_000, deadlineMs: 60_000 }
 const waits = { options: { holdMs: 50_000 } }
 let group: DevGroup<typeof machine>

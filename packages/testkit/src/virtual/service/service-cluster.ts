@@ -273,6 +273,8 @@ export class ServiceCluster<M extends Machine = Machine> extends VirtualCluster<
     }
     const build = this.#builds.get(nodeid) as Service
     const node = await openNode(build as Service<M>, {
+      // The default follows from the heap, but a seed must play alike on every host.
+      callMemoryBytesMax: 512 * 2 ** 20,
       ...this.#options.node,
       ...ports,
       storage: delayWrites(ports.storage, () => this.diskDelaysMs.get(nodeid) ?? 0),

@@ -1,14 +1,16 @@
 // The one limit for the memory that a node keeps for its clients' calls, whatever their protocol is.
 //
-// - A node knows beforehand what a wait or a large input takes. It reserves these bytes, or rejects the call.
+// - A node knows beforehand what a wait or a large input takes. It reserves these bytes, or rejects the call (C6.3).
+// - Short calls on a WebSocket are never rejected. Without room, they wait unread (C6.4).
 // - It cannot reject an incomplete request, an unread response, or the old state that a backup reads. If there are too
 //   many such bytes, the client with the most loses connections. A client that is reading gets backpressure before that:
-//   see backpressure.ts.
+//   see backpressure.ts (C6.5).
 
 import { getHeapStatistics } from 'node:v8'
 import { TransientMap } from '@quorate/client/base'
 import { QuorateError } from '@quorate/core'
 import { type ClientKind, findKind, strangersShare } from './clients.ts'
+import { RunningCalls } from './running-calls.ts'
 
 /** An eighth of the heap. docs/core/memory.md says what the rest is for. */
 const defaultBytesMax = Math.floor(getHeapStatistics().heap_size_limit / 8)
@@ -16,13 +18,16 @@ const defaultBytesMax = Math.floor(getHeapStatistics().heap_size_limit / 8)
 /** The part of the limit that calls can reserve. */
 const reservableShare = 3 / 4
 
+/** The part of the limit for the running calls of all identities. All users get as much. Reservations cannot take it. */
+const runningShare = 1 / 16
+
 /** Fewer bytes than this take less memory than the connection itself, so they do not count. */
 const shortBytes = 4 * 1024
 
 /** Holders with fewer bytes than this are disconnected last. A new gRPC call is among them. */
 const smallBytes = 16 * 1024
 
-/** A connection, as the backlog sees it. */
+/** A connection, as the memory for calls sees it. */
 export interface Holder {
   readonly client: string
   disconnect(): void
@@ -54,7 +59,7 @@ function mergeLargestFirst(queues: readonly (readonly Share[])[]): Share[] {
   return ranked.sort((a, b) => b.leftBytes - a.leftBytes).map(({ share }) => share)
 }
 
-export class Backlog {
+export class CallMemory {
   readonly bytesMax: number
   /** The holder that has made no progress for the longest time comes first. */
   readonly #held = new TransientMap<Holder, Held>()
@@ -62,15 +67,17 @@ export class Backlog {
   readonly #shared = new Map<Buffer, { holders: number; readonly bytes: number }>()
   readonly #reservedByClient = new Map<string, number>()
   readonly #reservedByKind: Record<ClientKind, number> = { identities: 0, users: 0, strangers: 0 }
+  readonly #running: RunningCalls
   #reservedBytes = 0
   #heldBytes = 0
 
   constructor(bytesMax = defaultBytesMax) {
     this.bytesMax = bytesMax
+    this.#running = new RunningCalls(runningShare * bytesMax)
   }
 
   get bytes(): number {
-    return this.#heldBytes + this.#reservedBytes
+    return this.#heldBytes + this.#reservedBytes + this.#running.bytes
   }
 
   /** The bytes of all holders. */
@@ -78,9 +85,11 @@ export class Backlog {
     return this.#heldBytes
   }
 
-  /** The limit of `heldBytes`: what the reservations leave. */
+  /** The limit of `heldBytes`: what the reservations and the running calls leave. */
   get heldBytesMax(): number {
-    return this.bytesMax - Math.min(this.#reservedBytes, reservableShare * this.bytesMax)
+    return (
+      this.bytesMax - Math.min(this.#reservedBytes, reservableShare * this.bytesMax) - this.#running.bytes
+    )
   }
 
   /**
@@ -102,6 +111,18 @@ export class Backlog {
     this.#addReserved(client, bytes)
     this.#makeRoom()
     return () => this.#addReserved(client, -bytes)
+  }
+
+  /** Returns whether the node has room for another short call of a client. */
+  mayRun(client: string): boolean {
+    return this.#running.hasRoom(client)
+  }
+
+  /** Counts a short call, even without room, until the returned function is called. */
+  countRunning(client: string, bytes: number): () => void {
+    this.#running.add(client, bytes)
+    this.#makeRoom()
+    return () => this.#running.add(client, -bytes)
   }
 
   /**

@@ -1,16 +1,23 @@
-// Counts in the backlog what an open call keeps alive, apart from its response. A limit for the number of calls is not
+// Estimates and counts what a call keeps alive, apart from its response. A limit for the number of calls is not
 // enough: 64 kB of JSON can take 3 MB, and a backup can keep a whole state.
 
 import type { Replica } from '@quorate/core'
-import type { Backlog, Holder } from '../overload/backlog.ts'
-import { clientName } from '../overload/fair-scheduler.ts'
-import { type JsonSize, jsonValueBytes } from '../overload/json-values.ts'
-import type { Peer } from './dispatcher.ts'
+import type { CallMemory, Holder } from './call-memory.ts'
+import { clientName, type Requester } from './fair-scheduler.ts'
+import { type JsonSize, jsonValueBytes } from './json-values.ts'
 
 /** The client of a call, as any adapter knows it. */
-export type CountedPeer = Pick<Peer, 'client' | 'bytes' | 'isClosed' | 'onClose'>
+export interface CountedPeer {
+  /** The client in whose turns the call runs: see `FairScheduler`. */
+  readonly client: Requester
+  /** Estimated memory of the call, apart from its input and its response. */
+  readonly bytes: number
+  readonly isClosed: boolean
+  /** Calls the listener once `isClosed`. Returns a function that removes it. */
+  onClose(listener: () => void): () => void
+}
 
-/** A smaller input takes no more than its call does anyway. It counts only in a wait, so renewals and releases always pass. */
+/** A smaller input takes no more than its call does anyway. It counts only in a wait, so renewals and releases always pass (C6.3). */
 const smallBytes = 8 * 1024
 
 /** Memory of a wait or a stream, apart from its request: its timers, its signal, and its place among the readers. */
@@ -18,6 +25,10 @@ const waitBytes = 4 * 1024
 
 /** Returns the memory of a decoded input. A character takes up to two bytes. */
 export const estimateInputBytes = ({ bytes, values }: JsonSize): number => jsonValueBytes * values + 2 * bytes
+
+/** Returns the memory of a call on a WebSocket. Its input exists as text, as JSON, and as its schema has parsed it. */
+export const estimateCallBytes = (message: string, body: JsonSize): number =>
+  8 * 1024 + Math.max(8 * message.length, jsonValueBytes * body.values)
 
 /**
  * Reserves the memory of a call until it is closed, and the returned function has been called. Returns `null` if the call
@@ -27,13 +38,13 @@ export const estimateInputBytes = ({ bytes, values }: JsonSize): number => jsonV
  * @throws {QuorateError} `Overloaded`
  */
 export function reserveCall(
-  backlog: Backlog,
+  memory: CallMemory,
   peer: CountedPeer,
   inputBytes: number,
   waits: boolean,
 ): (() => void) | null {
   if (!waits && inputBytes < smallBytes) return null
-  const giveBack = backlog.reserve(clientName(peer.client), inputBytes + (waits ? peer.bytes + waitBytes : 0))
+  const giveBack = memory.reserve(clientName(peer.client), inputBytes + (waits ? peer.bytes + waitBytes : 0))
   return () => {
     if (peer.isClosed) giveBack()
     else peer.onClose(giveBack)
@@ -45,7 +56,7 @@ export function reserveCall(
  * the later writes count.
  */
 export function countOldState(
-  backlog: Backlog,
+  memory: CallMemory,
   { history, status }: Replica,
   peer: CountedPeer & Pick<Holder, 'disconnect'>,
 ): void {
@@ -54,10 +65,10 @@ export function countOldState(
   const stateBytes = status.memory.bytes
   const writtenBefore = history.writtenBytes
   const stop = history.follow(() =>
-    backlog.pin(holder, Math.min(stateBytes, history.writtenBytes - writtenBefore)),
+    memory.pin(holder, Math.min(stateBytes, history.writtenBytes - writtenBefore)),
   )
   peer.onClose(() => {
     stop()
-    backlog.delete(holder)
+    memory.delete(holder)
   })
 }
