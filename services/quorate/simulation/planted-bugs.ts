@@ -16,7 +16,7 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
     fault: "A query returns its node's own state, without a linearizable read.",
     changes: [
       {
-        file: `${dispatch}/call.ts`,
+        file: `${dispatch}/run/call.ts`,
         text: 'this.node.read(timed)',
         becomes: 'this.node.replica.status.primary ? timed(this.node.state) : this.node.read(timed)',
       },
@@ -25,14 +25,14 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
   'watch-skips-barrier': {
     report: /A new watch has|has gone back|fits no state/,
     fault: 'A watch opens without its read barrier.',
-    changes: [{ file: `${dispatch}/watches.ts`, text: 'await call.read(() => undefined)' }],
+    changes: [{ file: `${dispatch}/watches/open-watch.ts`, text: 'await call.read(() => undefined)' }],
   },
   'watch-misses-deletions': {
     report: /instead of|fits no state|catches up/,
     fault: 'A resumed watch leaves out the rows that were deleted while it was away.',
     changes: [
       {
-        file: `${dispatch}/live-query.ts`,
+        file: `${dispatch}/watches/live-query.ts`,
         text: "typeof change !== 'string'\n      changes.lastKey",
         becomes:
           "typeof change !== 'string'\n      if (isChange && this.#isOpening && change.after === undefined) continue\n      changes.lastKey",

@@ -242,7 +242,7 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
   'submits-twice': {
     fault: 'An operation may submit a second command.',
     scenario: 'an operation cannot submit a second',
-    changes: [{ file: `${dispatch}/call.ts`, text: 'this.hasSubmitted = true' }],
+    changes: [{ file: `${dispatch}/run/call.ts`, text: 'this.hasSubmitted = true' }],
   },
   'skips-role-of-running-version': {
     fault: 'A call is admitted if any version of the service admits it.',
@@ -324,7 +324,7 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     scenario: 'a watch follows a refreshed',
     changes: [
       {
-        file: `${dispatch}/live-query.ts`,
+        file: `${dispatch}/watches/live-query.ts`,
         text: 'earlier?.digest === digest && ',
         becomes: 'earlier !== null && ',
       },
@@ -335,7 +335,7 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     scenario: 'a watch follows a refreshed',
     changes: [
       {
-        file: `${dispatch}/live-query.ts`,
+        file: `${dispatch}/watches/live-query.ts`,
         text: 'earlier?.digest !== now.digest',
         becomes: 'earlier === null || (!this.#isOpening && earlier.digest !== now.digest)',
       },
@@ -398,7 +398,9 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
   'waits-for-banned-reader': {
     fault: 'A banned user keeps a stream open by not reading its end.',
     scenario: 'a ban also closes',
-    changes: [{ file: `${dispatch}/event-streams.ts`, text: 'setTimeout(cut, interruptMs).unref()' }],
+    changes: [
+      { file: `${dispatch}/open-calls/event-streams.ts`, text: 'setTimeout(cut, interruptMs).unref()' },
+    ],
   },
   'outage-is-a-ban': {
     fault: 'An error of `authenticate` closes the streams of its token.',

@@ -1,54 +1,31 @@
 // The one path of a call: permission, parse, audit, limits, run, encode. Adapters decode a request, and send what comes
 // back. They decide nothing.
 
-import type { Readable } from 'node:stream'
 import type { Identity } from '@quorate/client'
-import type { Codec } from '@quorate/client/base'
 import { plainJson } from '@quorate/client/base'
-import type { Idempotency, Replica } from '@quorate/core'
+import type { Replica } from '@quorate/core'
 import { checkUnrestricted, Scope } from '../access/prefixes.ts'
 import { checkRule } from '../access/rules.ts'
 import type { UserSource } from '../access/users.ts'
 import { isUser } from '../access/users.ts'
 import type { RequestError } from '../errors.ts'
 import type { CallMemory } from '../overload/call-memory.ts'
-import { type CountedPeer, estimateInputBytes, reserveCall } from '../overload/call-sizes.ts'
+import { estimateInputBytes, reserveCall } from '../overload/call-sizes.ts'
 import type { CommandWindow } from '../overload/command-window.ts'
-import type { JsonSize } from '../overload/json-values.ts'
-import type { Call, QueryCall } from '../service/call.ts'
+import type { Call } from '../service/call.ts'
 import type { AnyOperation } from '../service/operation.ts'
 import type { Audit, AuditedRequest } from './audit.ts'
-import { CommandCall, ReadCall, versionSwitched } from './call.ts'
-import type { StreamOptions } from './event-streams.ts'
+import { readInput } from './encoding/inputs.ts'
+import { encodeResult } from './encoding/results.ts'
 import type { Failures } from './failures.ts'
 import { blameQuery } from './failures.ts'
-import type { Input } from './inputs.ts'
-import { readInput } from './inputs.ts'
-import { holdPoll, type PollOptions } from './polls.ts'
-import { encodeResult } from './results.ts'
+import type { StreamOptions } from './open-calls/event-streams.ts'
+import { holdPoll, type PollOptions } from './open-calls/polls.ts'
+import type { CallRequest, CallResult, CheckedCall, Peer } from './request.ts'
+import { CommandCall, ReadCall, versionSwitched } from './run/call.ts'
 import type { Instance, OpenService, Target } from './services.ts'
 import { auditRuleOf, findOperation, findRunning, listTargets, ruleOf } from './services.ts'
-import { openWatch } from './watches.ts'
-
-/** The client of a call, as its adapter knows it. */
-export interface Peer extends CountedPeer, Pick<QueryCall, 'identity' | 'address' | 'credential'> {}
-
-export interface CallRequest {
-  readonly peer: Peer
-  /** The format of the input and of the result. */
-  readonly codec: Codec
-  /** The input as parsed JSON. */
-  readonly body: unknown
-  readonly bodySize: JsonSize
-  readonly isStale: boolean
-  readonly holdMs: number
-  readonly idempotency: Pick<Idempotency, 'key' | 'sequence' | 'notAfterMs'> | undefined
-  /** The last position that the client of a watch has received. */
-  readonly position: string | undefined
-}
-
-/** The JSON of a result, or the events of a watch. */
-export type CallResult = string | Buffer | Readable
+import { openWatch } from './watches/open-watch.ts'
 
 export interface DispatcherOptions extends StreamOptions, Pick<PollOptions, 'limits'> {
   readonly replica: Replica
@@ -56,15 +33,6 @@ export interface DispatcherOptions extends StreamOptions, Pick<PollOptions, 'lim
   readonly memory: CallMemory
   readonly failures: Failures
   readonly window: CommandWindow
-}
-
-/** A call that has passed all checks. */
-export interface CheckedCall<Operation = AnyOperation> {
-  readonly instance: Instance
-  readonly operation: Operation
-  readonly name: string
-  readonly request: CallRequest
-  readonly input: Input
 }
 
 export class Dispatcher {

@@ -1,4 +1,4 @@
-// One call of an operation, as the operation's code sees it. dispatch/call.ts implements it.
+// One call of an operation, as the operation's code sees it. dispatch/run/call.ts implements it.
 
 import type { Identity, Page } from '@quorate/client'
 import type { Caller, Commands, Machine, Schema, StateOf } from '@quorate/core'

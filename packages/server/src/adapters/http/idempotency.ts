@@ -4,7 +4,7 @@
 import type { IncomingHttpHeaders } from 'node:http'
 import type { CallOptions } from '@quorate/client/base'
 import { z } from 'zod'
-import type { CallRequest } from '../../dispatch/dispatcher.ts'
+import type { CallRequest } from '../../dispatch/request.ts'
 import { RequestError } from '../../errors.ts'
 
 export const idempotencyName = z

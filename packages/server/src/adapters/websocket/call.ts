@@ -6,15 +6,10 @@ import type { Identity } from '@quorate/client'
 import { formatMessage, holdMsMax, plainJson, streamWindowBytes, typedJson } from '@quorate/client/base'
 import { z } from 'zod'
 import { type Admission, type Admitted, anonymous, findAddress } from '../../access/admission.ts'
-import type {
-  CallRequest,
-  CallResult,
-  Dispatcher,
-  DispatcherOptions,
-  Peer,
-} from '../../dispatch/dispatcher.ts'
-import { interrupt } from '../../dispatch/event-streams.ts'
+import type { Dispatcher, DispatcherOptions } from '../../dispatch/dispatcher.ts'
 import { formatFailure } from '../../dispatch/failures.ts'
+import { interrupt } from '../../dispatch/open-calls/event-streams.ts'
+import type { CallRequest, CallResult, Peer } from '../../dispatch/request.ts'
 import type { Target } from '../../dispatch/services.ts'
 import { RequestError } from '../../errors.ts'
 import type { Backpressure, Responder } from '../../overload/backpressure.ts'

@@ -1,6 +1,6 @@
 // Draining a node: the operations with which an operator does it, and the drain before a node stops.
 
-import type { Drain, DrainResponse } from '@quorate/client'
+import type { DrainResponse } from '@quorate/client'
 import { QuorateError, type Replica } from '@quorate/core'
 import { z } from 'zod'
 import { RequestError } from '../../errors.ts'
@@ -9,19 +9,12 @@ import { phrase } from '../../service/cli-name.ts'
 import { strict } from '../../service/schemas.ts'
 import type { ServiceNode } from '../../service/service-node.ts'
 import { define, nodeid, operatorCommand } from '../define.ts'
+import { findDrain } from '../status/maintenance.ts'
 import { drain } from '../status/schemas.ts'
 
 const responseSchema = z
   .object({ node: z.int(), drain: drain.nullable().describe('`null` unless the node is draining') })
   .meta({ title: 'DrainResponse', description: 'A node and its drain' })
-
-/** Returns the drain of a node, as far as this replica knows it; `null` if the node is not draining. */
-export function findDrain({ status }: Pick<Replica, 'status'>, nodeid: number): Drain | null {
-  const found = status.drains.find((each) => each.nodeid === nodeid)
-  return found === undefined
-    ? null
-    : { until: found.until, effects: [...found.effects], isLeading: found.isLeading }
-}
 
 const showDrain = ({ replica }: ServiceNode, node: number): DrainResponse => ({
   node,

@@ -1,15 +1,9 @@
 // The operations that hold and release the switch of an upgrade (R5.49).
 
-import type { UpgradeState } from '@quorate/client'
-import type { Replica } from '@quorate/core'
 import { z } from 'zod'
 import { define, operatorCommand } from '../define.ts'
+import { showUpgrade } from '../status/maintenance.ts'
 import { upgrade } from '../status/schemas.ts'
-
-export const showUpgrade = ({ status }: Pick<Replica, 'status'>): UpgradeState => ({
-  machineVersion: status.versions.machine,
-  isHeld: status.isUpgradeHeld,
-})
 
 const defineCommand = (method: 'holdUpgrades' | 'releaseUpgrades', summary: string) =>
   define.command({

@@ -3,7 +3,7 @@
 
 import { QuorateError } from '@quorate/core'
 import { guardByDefault, runGuarded } from '@quorate/core/internal'
-import { ServiceBug } from '../errors.ts'
+import { ServiceBug } from '../../errors.ts'
 
 const explain = (call: string): string =>
   `${call} is forbidden here, because the function runs again only if the state changes, and must return the same on ` +

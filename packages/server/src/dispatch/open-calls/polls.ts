@@ -2,8 +2,8 @@
 // the node shuts down (C1.7).
 
 import { QuorateError } from '@quorate/core'
-import type { HttpLimits } from '../overload/limits.ts'
-import type { Peer } from './dispatcher.ts'
+import type { HttpLimits } from '../../overload/limits.ts'
+import type { Peer } from '../request.ts'
 import type { OpenCalls } from './open-calls.ts'
 
 const atOnce = AbortSignal.abort()

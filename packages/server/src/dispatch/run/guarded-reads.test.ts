@@ -3,8 +3,8 @@ import { defineMachine } from '@quorate/core'
 import { test } from 'uvu'
 import { is, match } from 'uvu/assert'
 import { z } from 'zod'
-import { patientLimits } from '../counter.test-support.ts'
-import { DevGroup, defineService, operationsOf } from '../index.ts'
+import { patientLimits } from '../../counter.test-support.ts'
+import { DevGroup, defineService, operationsOf } from '../../index.ts'
 
 const machine = defineMachine({
   name: 'clock',

@@ -2,8 +2,8 @@
 // fill the memory of the node (C6.5).
 
 import { Readable } from 'node:stream'
-import type { FairScheduler } from '../overload/fair-scheduler.ts'
-import type { Peer } from './dispatcher.ts'
+import type { FairScheduler } from '../../overload/fair-scheduler.ts'
+import type { Peer } from '../request.ts'
 import type { OpenCalls } from './open-calls.ts'
 
 /** Formats one server-sent event. */

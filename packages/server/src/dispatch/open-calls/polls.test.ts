@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { QuorateError, Rejection } from '@quorate/core'
 import { test } from 'uvu'
 import { equal } from 'uvu/assert'
-import { defaultHttpLimits } from '../overload/limits.ts'
+import { defaultHttpLimits } from '../../overload/limits.ts'
 import { OpenCalls } from './open-calls.ts'
 import { holdPoll } from './polls.ts'
 

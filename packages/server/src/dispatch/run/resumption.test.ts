@@ -5,12 +5,12 @@ import { defineMachine, Table } from '@quorate/core'
 import { suite } from 'uvu'
 import { equal, is } from 'uvu/assert'
 import { z } from 'zod'
-import { RawSocket } from '../../../../test/support/raw-socket.ts'
-import { ScarceTurns } from '../../../../test/support/scarce-turns.ts'
-import { waitUntil } from '../../../../test/support/wait-until.ts'
-import { patientLimits } from '../counter.test-support.ts'
-import { DevGroup, defineService, operationsOf } from '../index.ts'
-import type { Call } from '../service/call.ts'
+import { RawSocket } from '../../../../../test/support/raw-socket.ts'
+import { ScarceTurns } from '../../../../../test/support/scarce-turns.ts'
+import { waitUntil } from '../../../../../test/support/wait-until.ts'
+import { patientLimits } from '../../counter.test-support.ts'
+import { DevGroup, defineService, operationsOf } from '../../index.ts'
+import type { Call } from '../../service/call.ts'
 
 const machine = defineMachine({
   name: 'waits',

@@ -3,7 +3,7 @@
 
 import { createHash } from 'node:crypto'
 import { Selection } from '@quorate/core/internal'
-import { eventText } from './event-streams.ts'
+import { eventText } from '../open-calls/event-streams.ts'
 import { type FeedOptions, HistoryFeed, type Position } from './history-feed.ts'
 import type { ShownRows } from './shown-rows.ts'
 

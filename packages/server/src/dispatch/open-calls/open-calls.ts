@@ -2,8 +2,8 @@
 // and must be told when the node loses its majority or shuts down (C1.8).
 
 import type { QuorateError } from '@quorate/core'
-import { RequestError } from '../errors.ts'
-import { type HttpLimits, Quota } from '../overload/limits.ts'
+import { RequestError } from '../../errors.ts'
+import { type HttpLimits, Quota } from '../../overload/limits.ts'
 
 /** A poll waits for at most its `holdMs`. A stream can stay open for ever. */
 type OpenCallKind = 'poll' | 'stream'

@@ -3,21 +3,10 @@
 import { type Codec, fromPlainForm, plainJson } from '@quorate/client/base'
 import { QuorateError, type Schema } from '@quorate/core'
 import { parseInput as parseWithSchema } from '@quorate/core/internal'
-import { RequestError, ServiceBug } from '../errors.ts'
-import { bodyBytesMax } from '../overload/limits.ts'
-import type { AnyOperation } from '../service/operation.ts'
-import type { CallRequest } from './dispatcher.ts'
-
-/** The input of a request. */
-export interface Input {
-  /**
-   * The input that the client meant. Where plain JSON has a string, but the schema wants a Date, this is the Date. The
-   * same holds for the other types that JSON lacks.
-   */
-  readonly given: unknown
-  /** The input as its schema has parsed it. */
-  readonly parsed: unknown
-}
+import { RequestError, ServiceBug } from '../../errors.ts'
+import { bodyBytesMax } from '../../overload/limits.ts'
+import type { AnyOperation } from '../../service/operation.ts'
+import type { CallRequest, Input } from '../request.ts'
 
 /** @throws {RequestError} `body-too-large`, `bad-request`, and as `parseInput` */
 export function readInput(

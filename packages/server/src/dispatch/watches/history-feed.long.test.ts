@@ -3,9 +3,9 @@
 import { type Connection, connect, ServiceError } from '@quorate/client'
 import { suite } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
-import { patientLimits } from '../counter.test-support.ts'
-import { DevGroup } from '../node/dev-group.ts'
-import { notes } from './notes.test-support.ts'
+import { patientLimits } from '../../counter.test-support.ts'
+import { DevGroup } from '../../node/dev-group.ts'
+import { notes } from '../notes.test-support.ts'
 
 type Group = DevGroup<typeof notes.machine>
 

@@ -1,6 +1,6 @@
 // Names the queries and watches that block a node. Core does the same for the machine's functions.
 
-import type { NewEvent } from '../service/reports.ts'
+import type { NewEvent } from '../../service/reports.ts'
 
 const slowMs = 1000
 

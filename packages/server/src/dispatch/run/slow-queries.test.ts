@@ -2,9 +2,9 @@ import { connect } from '@quorate/client'
 import { defineMachine } from '@quorate/core'
 import { test } from 'uvu'
 import { equal } from 'uvu/assert'
-import { patientLimits } from '../counter.test-support.ts'
-import { DevGroup } from '../node/dev-group.ts'
-import { defineService } from '../service/define-service.ts'
+import { patientLimits } from '../../counter.test-support.ts'
+import { DevGroup } from '../../node/dev-group.ts'
+import { defineService } from '../../service/define-service.ts'
 
 const block = (): string => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1010)
 

@@ -4,9 +4,9 @@ import { Readable } from 'node:stream'
 import { declareEvents, defineMachine } from '@quorate/core'
 import { test } from 'uvu'
 import { equal, is, throws } from 'uvu/assert'
-import { RawSocket } from '../../../../test/support/raw-socket.ts'
-import { patientLimits } from '../counter.test-support.ts'
-import { DevGroup, defineService } from '../index.ts'
+import { RawSocket } from '../../../../../test/support/raw-socket.ts'
+import { patientLimits } from '../../counter.test-support.ts'
+import { DevGroup, defineService } from '../../index.ts'
 
 const machine = defineMachine({
   name: 'news',

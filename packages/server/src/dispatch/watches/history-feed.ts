@@ -5,9 +5,9 @@
 // the history when it needs it. So a client that reads slowly, or not at all, keeps nothing alive.
 
 import type { History } from '@quorate/core'
-import { RequestError } from '../errors.ts'
-import type { Wait, Waits } from '../service/waits.ts'
-import { type EventFeed, eventText } from './event-streams.ts'
+import { RequestError } from '../../errors.ts'
+import type { Wait, Waits } from '../../service/waits.ts'
+import { type EventFeed, eventText } from '../open-calls/event-streams.ts'
 
 /** Returns a value as a server-sent event. */
 export type Format = (name: string, value: unknown) => string

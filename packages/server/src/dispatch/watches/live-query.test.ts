@@ -7,11 +7,11 @@ import { declareEvents, defineMachine, Table } from '@quorate/core'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
 import { z } from 'zod'
-import { collectGarbage } from '../../../../test/support/collect-garbage.ts'
-import { RawSocket } from '../../../../test/support/raw-socket.ts'
-import { waitUntil } from '../../../../test/support/wait-until.ts'
-import { patientLimits } from '../counter.test-support.ts'
-import { DevGroup, defineService, operationsOf, query } from '../index.ts'
+import { collectGarbage } from '../../../../../test/support/collect-garbage.ts'
+import { RawSocket } from '../../../../../test/support/raw-socket.ts'
+import { waitUntil } from '../../../../../test/support/wait-until.ts'
+import { patientLimits } from '../../counter.test-support.ts'
+import { DevGroup, defineService, operationsOf, query } from '../../index.ts'
 
 const flag = z.object({ owner: z.string(), text: z.string() })
 
