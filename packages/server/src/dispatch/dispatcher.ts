@@ -1,5 +1,5 @@
 // The one path of a call: permission, parse, audit, limits, run, encode. Adapters decode a request, and send what comes
-// back. They decide nothing.
+// back. They decide nothing. docs/calls.md has the rules.
 
 import type { Identity } from '@quorate/client'
 import { plainJson } from '@quorate/client/base'
@@ -59,8 +59,8 @@ export class Dispatcher {
   }
 
   /**
-   * Checks a call, and returns the function that runs it. Call both in the client's turn. The function of a query may be
-   * called again, if its first result had to be dropped.
+   * Checks a call (C1.1), and returns the function that runs it. Call both in the client's turn. The function of a query
+   * may be called again, if its first result had to be dropped.
    *
    * @param decode reads the request. It runs only for a client whom some version admits, and its errors are audited
    * @throws {RequestError} from both, for every kind of failure
@@ -118,6 +118,7 @@ export class Dispatcher {
     }
   }
 
+  /** Checks a call against the version that the group runs (C1.2). */
   #check(target: Target, request: CallRequest): CheckedCall {
     const { identity } = request.peer
     const { name } = target
@@ -162,7 +163,7 @@ export class Dispatcher {
   }
 }
 
-/** Checks the names in an input as the machine will see them: a schema may change them. */
+/** Checks the names in an input as the machine will see them: a schema may change them (C1.1). */
 function checkNames(identity: Identity, { names }: AnyOperation, input: unknown): void {
   if (identity.prefixes === null || typeof names !== 'function') return
   const byKind = names(input)
@@ -172,7 +173,7 @@ function checkNames(identity: Identity, { names }: AnyOperation, input: unknown)
     for (const each of [found].flat()) new Scope(identity, kind).check(each ?? '')
 }
 
-/** A command stops waiting while the group would still accept it. */
+/** A command stops waiting while the group would still accept it (C1.7). */
 function limitHold({ request: { holdMs, idempotency }, instance: { node } }: CheckedCall): number {
   if (holdMs === 0 || idempotency?.notAfterMs === undefined) return holdMs
   const leftMs = idempotency.notAfterMs - node.replica.status.nowMs - commitMs

@@ -9,7 +9,7 @@ import type { Log } from '../overload/log-limits.ts'
 
 /**
  * How far a call has got with its command. This alone decides the outcome of a failure, whatever the code of the
- * operation has made of the error.
+ * operation has made of the error (C4.1).
  *
  * - `untouched`: this copy of the call has done nothing. Only its client knows whether there was an earlier one.
  * - `rejected`: the group has rejected the command, and with it all copies that have the same key.

@@ -1,5 +1,5 @@
 // The names under which limits count clients. A service can have any number of users, and a stranger any number of
-// addresses. So each kind of client has its own totals, and cannot use up what the group's own identities need.
+// addresses. So each kind of client has its own totals, and cannot use up what the group's own identities need (C6.7).
 
 import type { Identity } from '@quorate/client'
 

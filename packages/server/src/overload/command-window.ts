@@ -1,6 +1,6 @@
 // Limits the work that clients have in the log ahead of a renewal. The replicas apply all commands in one order. So if a
 // node submitted 500 commands of 25 ms each, no lease could be renewed for 12 s. Further commands wait here instead. Their
-// clients get equal shares of the applying time, by deficit round robin.
+// clients get equal shares of the applying time, by deficit round robin (C6.6).
 //
 // A command's cost is known only afterwards, so it is estimated from the client's last commands of the same name. The
 // estimate may be wrong, because the cost also depends on the input. So the number of open commands is limited, too.

@@ -1,6 +1,6 @@
 // Shares the CPU among clients. In each turn of the event loop, a node works for its clients for `turnMs`. The
 // remaining work waits, so that the replica, timers and the watchdog keep running. Clients then take turns. While the
-// node is not busy, nothing waits for a later turn.
+// node is not busy, nothing waits for a later turn (C6.1).
 //
 // A task continues in promises, whose time must count, too. Suppose that one read confirms 200 queries, each of which
 // works for 50 ms after an `await`. If they all started now, each would find the turn unused, and together they would

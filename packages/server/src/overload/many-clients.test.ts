@@ -59,7 +59,7 @@ test('users who fill the memory for calls lose their own connections, although a
   equal([lost.length, lost.includes('identity root')], [9, false])
 })
 
-/** Fills a memory for calls of 32 MiB with the unread responses of many addresses. */
+/** Fills a limit of 32 MiB with the unread responses of many addresses. */
 function fillWithStrangers() {
   const memory = new CallMemory(32 * 1024 * 1024)
   const lost: string[] = []

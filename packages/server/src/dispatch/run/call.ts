@@ -73,6 +73,7 @@ export class ReadCall implements QueryCall {
     return new Scope(this.identity, kind)
   }
 
+  /** Linearizable, unless the call is stale (C1.3). */
   async read<T>(select: (state: unknown) => T): Promise<Awaited<T>> {
     const timed = reportIfSlow(this.node, this.#name, select)
     if (this.isStale) return await this.schedule(() => timed(this.#state))
@@ -132,7 +133,7 @@ export class ReadCall implements QueryCall {
     })
   }
 
-  /** After its command, a call continues even without its client, because its code may have to complete the change. */
+  /** After its command, a call continues even without its client, because its code may have to complete the change (C1.6). */
   get #requester(): Requester {
     return this.hasSubmitted ? clientName(this.#peer.client) : this.#peer.client
   }
@@ -215,7 +216,7 @@ export class CommandCall extends ReadCall implements Call {
 
   /** @throws {ServiceBug} `second-command` */
   submitCommand(name: string, input: unknown): Promise<unknown> {
-    // A retry of the call would get the first command's old outcome, but would compute the second from the new state.
+    // A retry of the call would get the first command's old outcome, but would compute the second from the new state (C1.4).
     if (this.hasSubmitted)
       throw new ServiceBug(
         500,
@@ -255,7 +256,7 @@ export class CommandCall extends ReadCall implements Call {
       key: this.#idempotency.key,
       sequence: this.#idempotency.sequence,
       notAfterMs: this.#idempotency.notAfterMs,
-      // The request as the client sent it: a schema or the code may add another random value to each copy.
+      // The request as the client sent it: a schema or the code may add another random value to each copy (C1.5).
       fingerprint: checked === null ? undefined : [checked.name, name, checked.input.given],
       retryOn,
       isOperator: !hasShare(this.identity),

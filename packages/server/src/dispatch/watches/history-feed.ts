@@ -104,7 +104,7 @@ function parsePosition(position: string): Position {
   throw new RequestError(400, 'bad-request', `last-event-id must be the id of an event (got '${position}')`)
 }
 
-/** Reports each event that the client may see. It never skips one: if the history lacks an entry, the stream ends. */
+/** Reports each event that the client may see. It never skips one: if the history lacks an entry, the stream ends (C5.3). */
 export class MachineEvents extends HistoryFeed {
   readonly #includes: (event: unknown) => boolean
   /** Number of events of the next entry that were already sent or left out. */

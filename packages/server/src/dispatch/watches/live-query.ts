@@ -149,7 +149,7 @@ export class LiveQuery extends HistoryFeed {
   }
 }
 
-/** Tells the client that the next events describe the whole result again. */
+/** Tells the client that the next events describe the whole result again (C5.3). */
 const startOver = eventText('start-over', {})
 
 const hash = (text: string): string => createHash('sha256').update(text).digest('base64url').slice(0, 16)
