@@ -34,8 +34,10 @@ export const bench: Bench = {
     requirePackages([...etcd.packages, ...zookeeper.packages, ...goPackages])
     const folder = diskFolder()
     progress('Building the package and the Go client ...')
-    const [shipped, goClient] = [await buildShipped(join(folder, 'package')), await buildGoClient(folder)]
-    const [effort, results] = [efforts[context.effort], new Results()]
+    const shipped = await buildShipped(join(folder, 'package'))
+const goClient = await buildGoClient(folder)
+    const effort = efforts[context.effort]
+const results = new Results()
     const run = { shipped, goClient, folder, effort, results, progress, selects }
     await measureLogic(run)
     await measureStores(run)

@@ -53,11 +53,13 @@ async function manyLocks(
   const heapBytes = async (): Promise<number> => (await node.call<MemoryUse>('memoryUseAfterGc')).heap
   progress('Measuring grants while no locks are held ...')
   await node.call(`grants ${warmUpMs}`)
-  const [emptyBytes, empty] = [await heapBytes(), await grants()]
+  const emptyBytes = await heapBytes()
+const empty = await grants()
   progress(`Measuring grants while ${sessions} sessions hold ${locks} locks ...`)
   await node.call(`hold ${sessions} ${locks}`)
   await node.call(`grants ${warmUpMs / 2}`)
-  const [heldBytes, held] = [await heapBytes(), await grants()]
+  const heldBytes = await heapBytes()
+const held = await grants()
   const laterBytes = await heapBytes()
   const cpuUs = (measured: readonly Measured[]): number[] => measured.map((each) => each.cpuUs)
   const p50Us = (measured: readonly Measured[]): number[] => measured.map((each) => each.p50Us)

@@ -77,7 +77,8 @@ async function measure(
 ): Promise<number> {
   const beginMs = performance.now()
   const rates: number[] = []
-  let [minute, lastReported] = [0, 0]
+  let minute = 0
+let lastReported = 0
   while (minute < minutes) {
     await samples.take(minute)
     if (rates.length % collectionInterval === 0) await samples.takeCollected(minute)

@@ -34,7 +34,9 @@ export const bench: Bench = {
     await stores.kill(3)
     rmSync(join(folder, 'node-3'), { recursive: true })
     const beganMs = performance.now()
-    let [hasCaughtUp, writes, slowestMs] = [false, 0, 0]
+    let hasCaughtUp = false
+let writes = 0
+let slowestMs = 0
     const catchUp = async (): Promise<number> => {
       await stores.start(3)
       const found = await stores.node(3).call<number>('countKeys')

@@ -96,7 +96,9 @@ function accessTimes(office: BoxOffice, entries: number): Row[] {
  * still being collected.
  */
 async function takeSnapshot(name: string, office: BoxOffice, entries: number): Promise<Row[]> {
-  let [at, bytes, turns] = [0, 0, 0]
+  let at = 0
+let bytes = 0
+let turns = 0
   const sell = () => {
     office.sell(at % entries, commandsPerTurn)
     at += commandsPerTurn

@@ -66,7 +66,8 @@ async function measure(name: string, options: Options): Promise<void> {
   const effort = smoke ? 'smoke' : quick ? 'quick' : 'thorough'
   const result = await bench.run({ effort, minutes, selects, progress: (line) => console.error(line) })
   const goals = readGoals(name)
-  const [rows, versions] = [withGoals(result.rows, goals), { ...hostVersions(), ...result.versions }]
+  const rows = withGoals(result.rows, goals)
+const versions = { ...hostVersions(), ...result.versions }
   if (json) process.stdout.write(`${JSON.stringify({ bench: name, versions, rows })}\n`)
   else console.log(`${formatTable(rows)}\n\n${formatVersions(versions)}`)
   if (report) await bench.report?.(rows, versions)

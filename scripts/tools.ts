@@ -9,7 +9,7 @@ export function tool(name: string): string {
   return join(root, 'node_modules/.bin', name)
 }
 
-export interface Outcome {
+export interface ProcessResult {
   /** The exit code, the signal that ended the program, or an error code such as `ENOENT` if it could not start. */
   readonly end: number | string
   readonly output: string
@@ -17,7 +17,7 @@ export interface Outcome {
 }
 
 /** Runs a program and waits for its end. Never rejects, whatever the exit code. */
-export function outcomeOf(program: string, arguments_: readonly string[], folder = root): Promise<Outcome> {
+export function outcomeOf(program: string, arguments_: readonly string[], folder = root): Promise<ProcessResult> {
   const env = { ...process.env, NO_COLOR: '1', FORCE_COLOR: '0', npm_config_update_notifier: 'false' }
   return new Promise((resolve) => {
     const options = { cwd: folder, env, maxBuffer: Number.POSITIVE_INFINITY }

@@ -8,7 +8,8 @@ interface Bank {
   transfer(input: { from: string; to: string }): Promise<unknown>
 }
 
-const [accounts, counter] = [1000, 1000]
+const accounts = 1000
+const counter = 1000
 /** Sum of the confirmed changes of each account. */
 const confirmed = new Array<number>(accounts + 1).fill(0)
 const random = (below: number): number => Math.floor(Math.random() * below)

@@ -9,7 +9,8 @@ import { Installation } from './installation.ts'
 import type { Run } from './run.ts'
 
 /** Both groups get the same load: bursts of 64 writes, at a rate that nine nodes on two processors can keep up. */
-const [inFlight, burstsPerSecond] = [64, 25]
+const inFlight = 64
+const burstsPerSecond = 25
 
 export async function measureNineNodes({ shipped, folder, effort, progress }: Run): Promise<Row[]> {
   progress('With three nodes and with nine ...')

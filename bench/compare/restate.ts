@@ -11,7 +11,8 @@ import type { Run } from './run.ts'
 
 const home = '/opt/quorate-peers/restate'
 const server = `${home}/node_modules/@restatedev/restate-server-linux-${process.arch}/bin/restate-server`
-const [ingressPort, peerPort] = [8080, 5122]
+const ingressPort = 8080
+const peerPort = 5122
 
 /** Returns what to do if Restate is not installed, and otherwise `null`. */
 export const missingRestate = (): string | null =>

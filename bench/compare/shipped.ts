@@ -19,7 +19,8 @@ export const operatorSocket = '/run/operator'
 
 export async function buildShipped(folder: string): Promise<Shipped> {
   await buildProgram(folder)
-  const [home, builds] = [join(folder, 'build/quorate'), join(folder, 'debian/node/node_modules')]
+  const home = join(folder, 'build/quorate')
+const builds = join(folder, 'debian/node/node_modules')
   symlinkSync(
     join(builds, readdirSync(builds).find((name) => name.startsWith('node-')) as string),
     join(home, 'node'),

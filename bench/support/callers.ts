@@ -22,9 +22,11 @@ export async function measureCalls(
   perSecond: number = Number.POSITIVE_INFINITY,
 ): Promise<Measured> {
   const latenciesMs: number[] = []
-  const [beginMs, cpu] = [performance.now(), process.cpuUsage()]
+  const beginMs = performance.now()
+const cpu = process.cpuUsage()
   const endMs = beginMs + milliseconds
-  let [lastMs, gapMs] = [beginMs, 0]
+  let lastMs = beginMs
+let gapMs = 0
   let begun = 0
   const goOn = async (_: unknown, caller: number): Promise<void> => {
     for (;;) {

@@ -18,17 +18,20 @@ export interface Turns {
 
 /** @param turn the work of one turn; returns whether it was the last */
 export async function takeTurns(turn: () => boolean): Promise<Turns> {
-  const [beginMs, beginCpuMs] = [performance.now(), cpuMs()]
+  const beginMs = performance.now()
+const beginCpuMs = cpuMs()
   let longestMs = 0
   const eachCpuMs: number[] = []
   for (let isLast = false; !isLast; await nextTurn()) {
-    const [turnMs, turnCpuMs] = [performance.now(), threadCpuMs()]
+    const turnMs = performance.now()
+const turnCpuMs = threadCpuMs()
     isLast = turn()
     eachCpuMs.push(threadCpuMs() - turnCpuMs)
     longestMs = Math.max(longestMs, performance.now() - turnMs)
   }
   const seconds = (performance.now() - beginMs) / 1000
-  const [longestCpuMs, p99CpuMs] = [quantile(eachCpuMs, 1), quantile(eachCpuMs, 0.99)]
+  const longestCpuMs = quantile(eachCpuMs, 1)
+const p99CpuMs = quantile(eachCpuMs, 0.99)
   return { seconds, cpuSeconds: (cpuMs() - beginCpuMs) / 1000, longestMs, longestCpuMs, p99CpuMs }
 }
 

@@ -68,7 +68,8 @@ function trySend(message: Buffer): boolean {
 
 function throughput(size: number, window: number, ms: number): Promise<string> {
   const message = Buffer.alloc(size)
-  const [first, beginMs] = [sent, performance.now()]
+  const first = sent
+const beginMs = performance.now()
   let over = false
   setTimeout(() => {
     over = true

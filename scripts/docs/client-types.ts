@@ -56,7 +56,8 @@ export async function generateClientTypes(url: string): Promise<string> {
   for (const [path, methods] of Object.entries(paths)) {
     const [, kind = '', namespace, name] = /^\/(commands|queries|watches)\/(\w+)\/(\w+)$/.exec(path) ?? []
     for (const [method, { summary, requestBody, responses }] of Object.entries(methods)) {
-      const [given, response] = [schemaOf(requestBody), schemaOf(responses['200'] ?? responses['201'])]
+      const given = schemaOf(requestBody)
+const response = schemaOf(responses['200'] ?? responses['201'])
       // The operation's summary suffices, and the OpenAPI document describes the fields of its input.
       const input = given && omitDescriptions(given)
       const result = kind === 'commands' || kind === 'queries' ? response?.properties?.['result'] : response

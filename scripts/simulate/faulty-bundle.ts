@@ -5,7 +5,7 @@ import { join, relative } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { build, type Plugin } from 'esbuild'
 import { plantedBugs } from '../../services/quorate/simulation/planted-bugs.ts'
-import { type Change, seededFaults } from '../../services/quorate/simulation/seeded-faults.ts'
+import { type SourceEdit, seededFaults } from '../../services/quorate/simulation/seeded-faults.ts'
 import { root } from '../root.ts'
 import { temporaryFolder } from '../temporary-folder.ts'
 
@@ -66,7 +66,7 @@ export async function bundleWithFault(entry: string, fault?: string): Promise<st
 }
 
 /** Returns a source file with its changes. @throws {Error} the text of a change does not occur exactly once */
-export function applyChanges(file: string, changes: readonly Change[]): string {
+export function applyChanges(file: string, changes: readonly SourceEdit[]): string {
   let source = readFileSync(join(root, file), 'utf8')
   for (const { text, becomes = '' } of changes.filter((change) => change.file === file)) {
     const parts = source.split(text)

@@ -67,11 +67,9 @@ export class Report {
     const slowest = files.toSorted((a, b) => b.durationMs - a.durationMs).slice(0, slowestCount)
     const reasons = files.flatMap(({ output }) => output.match(/^.* (?:is|are) skipped\. .*$/gm) ?? [])
     const sum = (key: keyof Counts): number => files.reduce((total, { counts }) => total + counts[key], 0)
-    const [passed, failed, skipped] = [
-      sum('passed'),
-      Math.max(sum('failed'), this.#failures.length),
-      sum('skipped'),
-    ]
+    const passed = sum('passed')
+const failed = Math.max(sum('failed'), this.#failures.length)
+const skipped = sum('skipped')
     console.log()
     for (const { durationMs, path } of slowest) console.log(`slow ${seconds(durationMs)}  ${path}`)
     for (const reason of new Set(reasons)) console.log(reason)

@@ -3,7 +3,7 @@
 
 import type { LeaveReason } from '@quorate/core/ports'
 import type { CorosyncCluster } from '@quorate/testkit'
-import type { Outcome, ReplicaProcess } from '@quorate/testkit/nemesis'
+import type { RegisterResult, ReplicaProcess } from '@quorate/testkit/nemesis'
 import { equal, is, ok } from 'uvu/assert'
 import { clusterTest, sharedCluster, shortTokenMs } from '../support/cluster-test.ts'
 import { allUpToDate, digests, startReplica } from '../support/replicas.ts'
@@ -19,7 +19,7 @@ let lastId = 0
 
 const replica = (nodeid: number): ReplicaProcess => replicas[nodeid - 1] as ReplicaProcess
 
-function write(nodeid: number, key = 'a/x', deadlineMs = hangLimitMs): Promise<Outcome> {
+function write(nodeid: number, key = 'a/x', deadlineMs = hangLimitMs): Promise<RegisterResult> {
   return replica(nodeid).perform({ type: 'write', key, id: ++lastId }, deadlineMs)
 }
 

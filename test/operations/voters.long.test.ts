@@ -8,7 +8,7 @@ import type { ConfSection } from '@quorate/cmap-config'
 import {
   CorosyncCluster,
   checkLinearizable,
-  type Operation,
+  type RecordedOperation,
   type RegisterInput,
   type RegisterOutput,
   registerModel,
@@ -30,7 +30,7 @@ let cluster: CorosyncCluster
 let entries: ConfSection[]
 const services = new Map<number, ServiceProcess>()
 const loads = new Map<number, Load>()
-const history: Operation<RegisterInput<string>, RegisterOutput<string>>[] = []
+const history: RecordedOperation<RegisterInput<string>, RegisterOutput<string>>[] = []
 const crashes: string[] = []
 let longestMs = 0
 

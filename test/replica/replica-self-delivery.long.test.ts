@@ -5,7 +5,7 @@
 
 import { fileURLToPath } from 'node:url'
 import { CorosyncCluster } from '@quorate/testkit'
-import type { Outcome, ReplicaProcess } from '@quorate/testkit/nemesis'
+import type { RegisterResult, ReplicaProcess } from '@quorate/testkit/nemesis'
 import { instantMs } from '@quorate/testkit/nemesis'
 import { equal, is, ok } from 'uvu/assert'
 import type { SeededFault } from '../../packages/core/seeded-faults/catalogue.ts'
@@ -48,7 +48,7 @@ interface Noted {
 
 interface Submitted {
   readonly id: number
-  readonly outcome: Outcome
+  readonly outcome: RegisterResult
 }
 
 let cluster: CorosyncCluster

@@ -39,7 +39,7 @@ export class Visitor {
   }
 
   /** Yields the keys with `prefix` and then their changes, as a client of the node receives them. */
-  watch(node: number, prefix: string): AsyncGenerator<Change, void, void> {
+  watch(node: number, prefix: string): AsyncGenerator<WatchedChange, void, void> {
     return changes(this.#group.url(node), { prefix }, new AbortController().signal)
   }
 
@@ -84,7 +84,7 @@ export class Visitor {
 }
 
 /** A change from the watch `changes`, or the event `no-quorum`. */
-export interface Change {
+export interface WatchedChange {
   readonly change: string
   readonly data: {
     readonly key?: string
@@ -98,7 +98,7 @@ export async function* changes(
   url: string,
   input: object,
   signal: AbortSignal,
-): AsyncGenerator<Change, void, void> {
+): AsyncGenerator<WatchedChange, void, void> {
   const { value, headers } = asJson(input)
   const { body } = await fetch(`${url}/watches/store/changes`, {
     method: 'POST',
@@ -115,7 +115,7 @@ export async function* changes(
   }
 }
 
-function parse(block: string): Change[] {
+function parse(block: string): WatchedChange[] {
   const [, event, json = ''] = /^event: (.*)\ndata: (.*)$/.exec(block) ?? []
   if (event !== 'item') return event === undefined ? [] : [{ change: event, data: {} }]
   return (JSON.parse(json) as KeyChange[]).map(({ type, ...data }) => ({ change: type, data }))

@@ -31,7 +31,8 @@ interface Connected {
 const { OP_CODES, protocol, Request }: Jute = createRequire(import.meta.url)('node-zookeeper-client/lib/jute')
 
 export function sync(client: Client, path: string): Promise<void> {
-  const [header, payload] = [new protocol.RequestHeader(), new protocol.GetACLRequest()]
+  const header = new protocol.RequestHeader()
+const payload = new protocol.GetACLRequest()
   payload.path = path
   const request = new Request(header, payload)
   const toBuffer = request.toBuffer.bind(request)

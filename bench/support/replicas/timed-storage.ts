@@ -34,7 +34,8 @@ export class TimedStorage implements Storage {
     if (write.chunk?.offset === 0) [this.#beginMs, this.#bytes] = [performance.now(), 0]
     this.#bytes += write.chunk?.bytes.length ?? 0
     // The next snapshot may begin before this one is stored.
-    const [beginMs, bytes] = [this.#beginMs, this.#bytes]
+    const beginMs = this.#beginMs
+const bytes = this.#bytes
     this.#storage.write(write, (error) => {
       if (error === undefined && write.snapshot !== undefined) {
         this.#stored?.({ milliseconds: performance.now() - beginMs, bytes })

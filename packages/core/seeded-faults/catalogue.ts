@@ -5,7 +5,7 @@
 
 import { faultsInEffects } from './effects.ts'
 import { faultsInEpochs } from './epochs.ts'
-import type { Change, FaultyRule } from './faulty-rule.ts'
+import type { SourceEdit, FaultyRule } from './faulty-rule.ts'
 import { faultsInLoop } from './loop.ts'
 import { faultsInRounds } from './rounds.ts'
 import { faultsInMachine, faultsInTime } from './time.ts'
@@ -28,5 +28,5 @@ const seededFaults: Readonly<Record<SeededFault, FaultyRule>> = catalogue
 
 export const seededFaultNames = Object.keys(catalogue) as SeededFault[]
 
-export const changesOf = (fault: SeededFault): readonly Change[] =>
+export const changesOf = (fault: SeededFault): readonly SourceEdit[] =>
   [seededFaults[fault], seededFaults[fault].also ?? []].flat()

@@ -1,7 +1,7 @@
 // The form of an entry in the catalogue of seeded faults.
 
 /** Replaces a string that occurs once in a file. */
-export interface Change {
+export interface SourceEdit {
   /** Path below `packages/core/src`. */
   readonly file: string
   readonly text: string
@@ -9,11 +9,11 @@ export interface Change {
   readonly becomes?: string
 }
 
-export interface FaultyRule extends Change {
+export interface FaultyRule extends SourceEdit {
   /** Number of the rule in docs/protocol.md. */
   readonly rule: string
   /** Behaviour of a replica with the fault. */
   readonly fault: string
   /** Further changes that the fault needs. */
-  readonly also?: Change | readonly Change[]
+  readonly also?: SourceEdit | readonly SourceEdit[]
 }

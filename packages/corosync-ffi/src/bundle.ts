@@ -29,7 +29,8 @@ function loadAddon(bytes: Uint8Array): typeof koffi {
   let folder: string | undefined
   try {
     folder = mkdtempSync(join(tmpdir(), 'quorate-'))
-    const [path, addon] = [join(folder, 'koffi.node'), { exports: {} }]
+    const path = join(folder, 'koffi.node')
+const addon = { exports: {} }
     writeFileSync(path, bytes)
     process.dlopen(addon, path)
     return addon.exports as typeof koffi

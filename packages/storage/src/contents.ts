@@ -8,7 +8,7 @@ import {
   encodeOperation,
   entryHeadBytes,
   type Head,
-  type Operation,
+  type DiskOperation,
   type SnapshotFile,
 } from './operations.ts'
 
@@ -86,7 +86,7 @@ export class Contents {
   perform(write: PreparedWrite, segment: number): Buffer[] {
     const { owner, record, snapshot, begin, truncate, append = [], forget } = write
     const encoded: Buffer[] = []
-    const run = (operation: Operation): void => {
+    const run = (operation: DiskOperation): void => {
       this.apply(operation, segment)
       encoded.push(encodeOperation(operation))
     }
@@ -101,7 +101,7 @@ export class Contents {
     return encoded
   }
 
-  apply({ kind, value }: Operation, segment: number): void {
+  apply({ kind, value }: DiskOperation, segment: number): void {
     if (kind === 'entry') this.#append(value, segment)
     else if (kind === 'record') this.#record = value
     else if (kind === 'head') {

@@ -33,7 +33,7 @@ export interface Head {
   readonly archives: readonly Archive[]
 }
 
-export type Operation =
+export type DiskOperation =
   | { readonly kind: 'head'; readonly value: Head }
   | { readonly kind: 'owner'; readonly value: StorageOwner }
   | { readonly kind: 'record'; readonly value: Uint8Array }
@@ -50,7 +50,7 @@ const chainBytes = 8
 /** Size of an `entry` operation without the payload. */
 export const entryHeadBytes: number = headBytes + chainBytes
 
-export function encodeOperation(operation: Operation): Buffer {
+export function encodeOperation(operation: DiskOperation): Buffer {
   const { kind, value } = operation
   if (kind === 'entry') return encodeEntry(value)
   const body = kind === 'record' ? value : Buffer.from(JSON.stringify(value))
@@ -67,7 +67,7 @@ function encodeEntry({ chain, payload }: Entry): Buffer {
   return bytes
 }
 
-function withHead(kind: Operation['kind'], length: number): Buffer {
+function withHead(kind: DiskOperation['kind'], length: number): Buffer {
   const bytes = Buffer.allocUnsafe(headBytes + length)
   bytes[0] = kinds.indexOf(kind)
   bytes.writeUInt32BE(length, 1)
@@ -75,7 +75,7 @@ function withHead(kind: Operation['kind'], length: number): Buffer {
 }
 
 /** Decodes the operations of a batch. Entries refer to `bytes`, which must not change. */
-export function* operationsIn(bytes: Buffer): Generator<Operation> {
+export function* operationsIn(bytes: Buffer): Generator<DiskOperation> {
   for (let at = 0; at < bytes.length; ) {
     const number = bytes[at] as number
     const kind = kinds[number]

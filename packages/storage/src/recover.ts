@@ -123,7 +123,8 @@ async function read(folder: string, segments: readonly number[]): Promise<Recove
   if (segments.length === 0) throw new Damage('the segments of an archive are missing')
   const contents = new Contents()
   const entries = new IndexedValues<Entry>()
-  let [lastBatch, usedBytes] = [0, 0]
+  let lastBatch = 0
+let usedBytes = 0
   for (const segment of segments) {
     const reader = await readerOf(folder, segment)
     if (lastBatch === 0) lastBatch = reader.number - 1

@@ -10,7 +10,7 @@ import { emptyChain } from '@quorate/core/ports'
 import { openStorage } from './open-storage.ts'
 import { entry, owner, record, written } from './storage.test-support.ts'
 
-export interface Outcome {
+export interface FillResult {
   /** Number of log entries that were confirmed before the first error. */
   readonly done: number
   /** Errors of the writes that failed. */
@@ -58,7 +58,7 @@ await again.close()
 // The old options name the owner as the host knows it, which a user namespace would reject.
 run('mount', '--options-mode=ignore', '-o', 'remount,ro', at)
 const readOnly = await tryToOpen(path)
-const outcome: Outcome = {
+const outcome: FillResult = {
   ...filled,
   commit: stored?.record.commit ?? -1,
   entries: stored?.entries.length ?? -1,
@@ -68,7 +68,7 @@ const outcome: Outcome = {
 }
 process.stdout.write(JSON.stringify(outcome))
 
-async function fill(storage: Storage): Promise<Pick<Outcome, 'done' | 'errors'>> {
+async function fill(storage: Storage): Promise<Pick<FillResult, 'done' | 'errors'>> {
   await written(storage, { owner, record: record(0) })
   const errors: string[] = []
   let last: Entry | undefined

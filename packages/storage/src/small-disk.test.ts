@@ -10,7 +10,7 @@ import { emptyChain } from '@quorate/core/ports'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { openStorage } from './open-storage.ts'
-import type { Outcome } from './small-disk.test-support.ts'
+import type { FillResult } from './small-disk.test-support.ts'
 import { contentOf, entries, entry, owner, record, testFolder, written } from './storage.test-support.ts'
 
 const test = suite('a small disk')
@@ -20,7 +20,7 @@ const mountNamespace = [...(isRoot ? [] : ['--user', '--map-root-user']), '--mou
 const program = fileURLToPath(new URL('small-disk.test-support.ts', import.meta.url))
 
 /** Runs the test program in a mount namespace, so that its mounts disappear with it. */
-function onSmallDisk(kind: 'tmpfs' | 'ext4'): Outcome {
+function onSmallDisk(kind: 'tmpfs' | 'ext4'): FillResult {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-storage-small-'))
   const command = [
     ...mountNamespace,

@@ -4,7 +4,7 @@ export { checkLinearizable, type Limits, type Linearizability } from './checker/
 export {
   type CompletedOperation,
   type Model,
-  type Operation,
+  type RecordedOperation,
   type StepResult,
   type UnknownOperation,
   type UnknownOutput,

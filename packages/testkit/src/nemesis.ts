@@ -7,7 +7,7 @@ export { type Fault, KillBudget, killsReplica } from './nemesis/faults.ts'
 export { instantMs } from './nemesis/journal.ts'
 export type {
   ClientInput,
-  Outcome,
+  RegisterResult,
   Register,
   RegisterKey,
   ReplicaSettings,

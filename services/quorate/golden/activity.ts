@@ -52,7 +52,10 @@ async function exerciseStore({ nodes, store }: Group, prefix: string): Promise<v
 
 async function exerciseLocks({ nodes }: Group, prefix: string): Promise<void> {
   const { submit } = nodes[0].replica.part('locks')
-  const [holder, waiter, closed, ended] = [`${prefix}1`, `${prefix}2`, `${prefix}3`, `${prefix}4`]
+  const holder = `${prefix}1`
+const waiter = `${prefix}2`
+const closed = `${prefix}3`
+const ended = `${prefix}4`
   const acquire = (session: string, id: string, waitMs: number | null = 0) => {
     const wants = [
       { mode: 'exclusive', lock: prefix + id },

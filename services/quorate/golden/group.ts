@@ -26,7 +26,9 @@ export async function openGroup(folder: string) {
   const nodes = await Promise.all([open(1), open(2), open(3)])
   await Promise.all(nodes.map(({ replica }) => replica.ready()))
   const options = { urls: [await nodes[0].listen(0)], token, ...timeouts }
-  const [store, locks, jobs] = [new StoreClient(options), new LockClient(options), new JobClient(options)]
+  const store = new StoreClient(options)
+const locks = new LockClient(options)
+const jobs = new JobClient(options)
   const close = async (): Promise<void> => {
     for (const client of [store, locks, jobs]) await client.close()
     await Promise.all(nodes.map((node) => node.close()))

@@ -72,7 +72,8 @@ async function record(target: string): Promise<void> {
   ])
 
   const { stored, close } = await openBackup(backupFile)
-  const [storage, backup] = [await summarizeStorage(dataDirectories), await summarize(stored).finally(close)]
+  const storage = await summarizeStorage(dataDirectories)
+const backup = await summarize(stored).finally(close)
   writeFileSync(join(target, 'states.json'), `${JSON.stringify({ storage, backup, exchange }, null, 2)}\n`)
   console.log(target)
 }

@@ -223,7 +223,8 @@ const wakeMs = 250
 /** Opens each watch on a healthy cluster, and checks that each command reaches all of them immediately. */
 export async function checkWakeUps(cluster: ServiceCluster, commands: number): Promise<void> {
   const { random } = cluster
-  const [nodeid, org] = [random.pick(cluster.nodes), pickOrg(random)]
+  const nodeid = random.pick(cluster.nodes)
+const org = pickOrg(random)
   await using user = connect<Simulated>(cluster.urls('direct', nodeid), { token: createToken(org) })
   const all = watchNames.map((name) => {
     const watched = pickWatch(random, name)

@@ -143,7 +143,8 @@ export function pickEdits(random: Random): z.infer<typeof edit>[] {
       length: 60_000,
     }))
   return Array.from({ length: random.pick([1, 1, 1, 3]) }, () => {
-    const [key, org] = [random.pick(keys), pickOrg(random)]
+    const key = random.pick(keys)
+const org = pickOrg(random)
     if (random.oneIn(40)) return { kind: 'clear' }
     const kind = random.pick([
       'put',

@@ -10,7 +10,8 @@ import { isExplained, type Simulated, type Workload } from './service.ts'
 export function createLedgerWorkload(): Workload & { task(key: string, signal: AbortSignal): Promise<void> } {
   const claims = new Claims()
   const copy = new Map<string, string>()
-  let [confirmed, watchedCount] = [0, 0]
+  let confirmed = 0
+let watchedCount = 0
   let seen: SimulatedRun | undefined
   const running = new Map<string, AbortSignal>()
 

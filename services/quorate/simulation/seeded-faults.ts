@@ -1,7 +1,7 @@
 // Small changes that each break one promise of the client, the server or a service. The simulation must notice them.
 
 /** Replaces a string that occurs once in a file. */
-export interface Change {
+export interface SourceEdit {
   /** Path below the root of the workspace. */
   readonly file: string
   readonly text: string
@@ -12,7 +12,7 @@ export interface Change {
 export interface SeededFault {
   /** Behaviour with the fault. */
   readonly fault: string
-  readonly changes: readonly Change[]
+  readonly changes: readonly SourceEdit[]
   /** Start of the name of the scenario that notices it. */
   readonly scenario: string
 }

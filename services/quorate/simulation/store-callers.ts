@@ -7,7 +7,7 @@ import type { StateOf } from '@quorate/core'
 import {
   type Acting,
   checkLinearizable,
-  type Operation,
+  type RecordedOperation,
   type RegisterInput,
   type RegisterOutput,
   registerModel,
@@ -22,7 +22,7 @@ type StoreState = StateOf<Simulated['machine']>['store']
 
 /** The calls on the keys below `r/`. Each value is written once, so it stands for its revision. */
 class Registers {
-  readonly #history = new Set<Operation<RegisterInput<Value>, RegisterOutput<Value>>>()
+  readonly #history = new Set<RecordedOperation<RegisterInput<Value>, RegisterOutput<Value>>>()
   #count = 0
 
   readonly read = async (store: StoreClient, { name, random }: Acting<Simulated>) => {

@@ -53,7 +53,8 @@ export const watchScenarios: Readonly<Record<string, () => Promise<void>>> = {
     async (scene) => {
       const { submit, watch } = scene.client.part('board')
       const keys = [...'abcdefgh']
-      const [inChanges, inFirstList] = [watch.table(input), watch.table(input)]
+      const inChanges = watch.table(input)
+const inFirstList = watch.table(input)
       await inChanges.next()
       await submit.edit(keys.map((key) => ({ kind: 'put', key, org: 'a', rank: 0, length: 100_000 })))
       await inFirstList.start()

@@ -33,7 +33,8 @@ async function isolate(playground: Playground): Promise<string> {
   await playground.until('node 3 has lost its majority', ([, , third]) => !third?.isPrimary)
   for (const count of [1, 2, 3]) await put(playground, 'missed', `${count}`)
   return playground.until('node 3 is behind', ([first, , third]) => {
-    const [ahead, behind] = [first?.applied ?? 0, third?.applied ?? 0]
+    const ahead = first?.applied ?? 0
+const behind = third?.applied ?? 0
     return (
       ahead > behind &&
       `Nodes 1 and 2 are a majority and have reached entry ${ahead}, while node 3 is stuck at entry ${behind} and rejects writes.`

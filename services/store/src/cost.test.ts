@@ -11,7 +11,7 @@ import { store } from './machine/machine.ts'
 import type { RangeQuery } from './machine/reads.ts'
 import { defaultSettings } from './machine/settings.ts'
 import { initialState, oneKey } from './machine/state.ts'
-import { type Comparison, inspect, type Operation, readResult } from './machine/transactions.ts'
+import { type Comparison, inspect, type TransactionStep, readResult } from './machine/transactions.ts'
 import { Watches } from './server/watches.ts'
 
 const caller = { name: 'ann', hasShare: true }
@@ -20,16 +20,16 @@ const all = { from: '' }
 
 const isTooLarge = (error: unknown): boolean => error instanceof Rejection && error.code === 'too-large'
 
-const puts = (count: number, value: Uint8Array | 'keep', key?: string): Operation[] =>
+const puts = (count: number, value: Uint8Array | 'keep', key?: string): TransactionStep[] =>
   Array.from({ length: count }, (_, place) => ({ type: 'put', key: key ?? `${place}`, value, lease: null }))
 
 class Stage extends MachineStage<typeof store> {
-  constructor(...transactions: readonly Operation[][]) {
+  constructor(...transactions: readonly TransactionStep[][]) {
     super(store)
     for (const each of transactions) this.write(each)
   }
 
-  write(success: readonly Operation[], comparisons: readonly Comparison[] = []) {
+  write(success: readonly TransactionStep[], comparisons: readonly Comparison[] = []) {
     return this.submit.transact({ comparisons, success, failure: [], caller })
   }
 
@@ -48,7 +48,7 @@ const withLongValues = (): Stage => new Stage(...puts(20, mebibyte).map((put) =>
 
 test('the values that puts keep are counted before any is copied', () => {
   const stage = withLongValues()
-  const failing: Operation[] = [{ type: 'delete', range: { from: '9' } }, ...puts(1, 'keep', '9')]
+  const failing: TransactionStep[] = [{ type: 'delete', range: { from: '9' } }, ...puts(1, 'keep', '9')]
   throws(() => stage.write([...puts(9, 'keep'), ...failing]), isTooLarge)
   ok(stage.write(puts(8, 'keep')).succeeded)
 })

@@ -6,7 +6,7 @@ import {
   type LockInput,
   type LockOutput,
   lockModel,
-  type Operation,
+  type RecordedOperation,
   unknownOutput,
 } from '@quorate/testkit'
 import type { Access, ClientMessage } from './messages.ts'
@@ -67,10 +67,10 @@ const isReleased = ({ input, ended }: Recorded): boolean => input.type === 'rele
 function operationsOf(
   { client, input, atMs, ended }: Recorded,
   released: ReadonlySet<string | number>,
-): Operation<LockInput, LockOutput>[] {
+): RecordedOperation<LockInput, LockOutput>[] {
   const { output } = ended ?? {}
   const by = { client, invokedAt: atMs }
-  const asked: Operation<LockInput, LockOutput> =
+  const asked: RecordedOperation<LockInput, LockOutput> =
     ended === null || output === undefined
       ? { ...by, input, output: unknownOutput }
       : { ...by, input, output, returnedAt: ended.atMs }

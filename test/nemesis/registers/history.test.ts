@@ -1,6 +1,6 @@
 // Tests how a run is judged: the operations of the clients are compared with the final state of the replicas.
 
-import type { ClientInput, Outcome, Register } from '@quorate/testkit/nemesis'
+import type { ClientInput, RegisterResult, Register } from '@quorate/testkit/nemesis'
 import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { History, judge, type Recorded } from './history.ts'
@@ -43,7 +43,7 @@ test('the last commit is a confirmed command, and not an answered read', () => {
   is(history.lastCommitAt, 5)
 })
 
-type Became = Outcome['became'] | 'unanswered'
+type Became = RegisterResult['became'] | 'unanswered'
 
 function operation(input: ClientInput, at: number, became: Became = 'ok'): Recorded {
   const outcome = became === 'unanswered' ? null : { invokedAt: at, returnedAt: at + 1, became }
@@ -52,7 +52,7 @@ function operation(input: ClientInput, at: number, became: Became = 'ok'): Recor
 
 /** Returns a read that returned `value` after `place` commands had been applied. */
 function readOf(value: number, place: number, at: number): Recorded {
-  const outcome: Outcome = { invokedAt: at, returnedAt: at + 1, became: 'ok', value, place }
+  const outcome: RegisterResult = { invokedAt: at, returnedAt: at + 1, became: 'ok', value, place }
   return { client: '1.0', input: read, invokedAt: at, outcome }
 }
 

@@ -2,7 +2,7 @@
 // command once, and none that was reported as unapplied. The order of its commands must explain what the clients saw.
 
 import {
-  type Operation,
+  type RecordedOperation,
   type RegisterInput,
   type RegisterOutput,
   registerModel,
@@ -10,7 +10,7 @@ import {
 } from '@quorate/testkit'
 import {
   type ClientInput,
-  type Outcome,
+  type RegisterResult,
   type Register,
   type RegisterKey,
   violationInOrder,
@@ -22,7 +22,7 @@ export interface Recorded {
   /** Instant before the operation was sent to the replica's process. The outcome contains a more exact instant. */
   readonly invokedAt: number
   /** `null` if there was no answer. */
-  outcome: Outcome | null
+  outcome: RegisterResult | null
 }
 
 export type OperationCounts = Readonly<Record<'ok' | 'failed' | 'unknown', number>>
@@ -51,7 +51,7 @@ export class History {
     return recorded
   }
 
-  end(recorded: Recorded, outcome: Outcome): void {
+  end(recorded: Recorded, outcome: RegisterResult): void {
     recorded.outcome = outcome
     // Answers come from several processes, and can arrive out of order.
     if (outcome.became === 'ok' && recorded.input.type !== 'read')
@@ -60,7 +60,7 @@ export class History {
 
   /** Number of operations by outcome. Those without an answer are unknown. */
   get counts(): OperationCounts {
-    const count = (became: Outcome['became']): number =>
+    const count = (became: RegisterResult['became']): number =>
       this.operations.filter(({ outcome }) => outcome?.became === became).length
     const [ok, failed] = [count('ok'), count('unapplied')]
     return { ok, failed, unknown: this.operations.length - ok - failed }
@@ -90,7 +90,7 @@ export interface FinalState {
 
 const idsNamedMax = 10
 
-type RegisterOperation = Operation<RegisterInput<number>, RegisterOutput<number>>
+type RegisterOperation = RecordedOperation<RegisterInput<number>, RegisterOutput<number>>
 
 /** Returns the violations. */
 export function judge(operations: readonly Recorded[], final: FinalState): string[] {

@@ -2,7 +2,7 @@
 // them in this order, and all answers and watches must agree with it.
 
 import { isDeepStrictEqual } from 'node:util'
-import { type Model, type Operation, unknownOutput } from '@quorate/testkit'
+import { type Model, type RecordedOperation, unknownOutput } from '@quorate/testkit'
 import { violationInOrder } from '@quorate/testkit/nemesis'
 import { type Event, leasedPrefix, type Request, type StoreResponse, Timeline } from './model.ts'
 
@@ -107,7 +107,7 @@ function judgeResponses(
         : { output: outcome.response, returnedAt: outcome.returnedAt }
     return place === null
       ? []
-      : [{ place, operation: { client, input, invokedAt, ...end } as Operation<Request, StoreResponse> }]
+      : [{ place, operation: { client, input, invokedAt, ...end } as RecordedOperation<Request, StoreResponse> }]
   })
   placed.sort((a, b) => a.place - b.place || a.operation.invokedAt - b.operation.invokedAt)
   const model: Model<{ revision: number }, Request, StoreResponse> = {

@@ -136,7 +136,7 @@ function* listGatewayRounds(): Iterable<Round> {
 /** Time after which an attack through HTTP/2 or WebSockets ends if it reads its answers, in milliseconds. */
 const framesAttackMs = 2_000
 
-export interface Outcome {
+export interface AttackResult {
   /** Longest time that the well-behaved client has waited for an answer. */
   readonly waitMs: number
   /** Highest memory of the node so far, minus its memory before all attacks. */
@@ -183,7 +183,7 @@ export class OverloadTest implements AsyncDisposable {
   }
 
   /** @throws {Error} the node has ended, or has refused the well-behaved client */
-  async run(attack: Attack): Promise<Outcome> {
+  async run(attack: Attack): Promise<AttackResult> {
     const sockets = await Promise.all(Array.from({ length: attack.connections }, () => this.#connect(attack)))
     const statuses = new Set<number>()
     let silent = sockets.length

@@ -112,7 +112,9 @@ export class CmapConnection extends CmapHandle {
   keys(prefix = ''): CmapKey[] {
     const iteration = new BigUint64Array(1)
     this.#keyed('cmap_iter_init', prefix, iteration)
-    const [name, length, number] = [Buffer.alloc(keyMemoryBytes), new BigUint64Array(1), new Int32Array(1)]
+    const name = Buffer.alloc(keyMemoryBytes)
+const length = new BigUint64Array(1)
+const number = new Int32Array(1)
     const keys: CmapKey[] = []
     try {
       for (;;) {

@@ -13,7 +13,8 @@ export function applyEdit(text: string, shown: string): string {
   const items: readonly string[] = text.match(/\r\n|./gs) ?? []
   const before = withLineFeeds(text)
   const most = Math.min(before.length, shown.length)
-  let [head, tail] = [0, 0]
+  let head = 0
+let tail = 0
   while (head < most && before[head] === shown[head]) head++
   while (head + tail < most && before.at(-1 - tail) === shown.at(-1 - tail)) tail++
   const isCrlf = items.includes('\r\n') && !items.includes('\n') && !items.includes('\r')

@@ -79,7 +79,8 @@ function FilledRows<Item>(props: RowsProps<Item>): JSX.Element {
 
   useEffect(() => {
     const element = box.current as HTMLDivElement
-    const [above, below] = [place * rowHeight, (place + 1) * rowHeight - element.clientHeight]
+    const above = place * rowHeight
+const below = (place + 1) * rowHeight - element.clientHeight
     if (place < 0) return
     if (element.scrollTop > above) element.scrollTop = above
     if (element.scrollTop < below) element.scrollTop = below

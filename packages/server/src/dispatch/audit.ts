@@ -119,7 +119,8 @@ export class Audit {
   #write({ identity, from, method, url: whole }: AuditedRequest, verb: string, more: object): number {
     if (this.#log === null) return 0
     const url = whole.slice(0, urlLengthMax)
-    const [text, facts] = [`${verb} ${method} ${url}`, { from, method, url, ...more }]
+    const text = `${verb} ${method} ${url}`
+const facts = { from, method, url, ...more }
     writeAudit(this.#log, identity.name, text, facts)
     return lineBytes + Buffer.byteLength(JSON.stringify([text, facts]))
   }

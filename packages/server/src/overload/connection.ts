@@ -147,7 +147,8 @@ export class Connection implements Holder {
   }
 
   #feed(piece: Buffer): void {
-    const [before, wasOpen] = [this.#request, this.#request?.complete === false]
+    const before = this.#request
+const wasOpen = this.#request?.complete === false
     this.#creditBytes -= piece.length
     this.#parse(piece)
     const ended = wasOpen ? before?.complete : this.#request !== before && this.#request?.complete

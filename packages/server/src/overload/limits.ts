@@ -58,7 +58,8 @@ export class Quota {
 
   /** Counts a request as open, until the returned function is called. @throws {RequestError} the client has too many */
   take(client: string): () => void {
-    const [used, most] = [this.#used.get(client) ?? 0, this.#most()]
+    const used = this.#used.get(client) ?? 0
+const most = this.#most()
     if (used >= most) throw this.#reject(client, most)
     const pool = isUserName(client) ? this.#users : this.#others
     if (pool.used >= pool.shares * most) {

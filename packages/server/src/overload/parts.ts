@@ -103,7 +103,8 @@ export class Parts extends Readable {
 
   #account(): void {
     if (this.destroyed) return
-    const [piece, ahead] = [this.#piece, this.#source?.readableLength ?? 0]
+    const piece = this.#piece
+const ahead = this.#source?.readableLength ?? 0
     if (typeof piece === 'string') this.#connection.keep(ahead + this.#pieceBytes)
     else this.#connection.keep(ahead, piece)
   }

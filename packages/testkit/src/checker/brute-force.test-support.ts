@@ -2,13 +2,13 @@
 // outcome is unknown.
 
 import type { Model } from './history.ts'
-import { isCompleted, latestEffectAt, type Operation } from './history.ts'
+import { isCompleted, latestEffectAt, type RecordedOperation } from './history.ts'
 
 export function isLinearizableByBruteForce<State, Input, Output>(
-  history: readonly Operation<Input, Output>[],
+  history: readonly RecordedOperation<Input, Output>[],
   model: Model<State, Input, Output>,
 ): boolean {
-  const fits = (left: readonly Operation<Input, Output>[], state: State): boolean =>
+  const fits = (left: readonly RecordedOperation<Input, Output>[], state: State): boolean =>
     left.every((operation) => !isCompleted(operation)) ||
     left.some((operation) => {
       const others = left.filter((other) => other !== operation)

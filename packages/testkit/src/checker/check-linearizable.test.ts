@@ -5,7 +5,7 @@ import * as assert from 'uvu/assert'
 import { Random } from '../simulate/world/random.ts'
 import { checkLinearizable } from './check-linearizable.ts'
 import { done, lost } from './history.test-support.ts'
-import type { Operation } from './history.ts'
+import type { RecordedOperation } from './history.ts'
 import {
   type CounterInput,
   counterModel,
@@ -18,7 +18,7 @@ import {
 } from './models.ts'
 import { randomHistory } from './random-history.test-support.ts'
 
-type RegisterOperation = Operation<RegisterInput<number>, RegisterOutput<number>>
+type RegisterOperation = RecordedOperation<RegisterInput<number>, RegisterOutput<number>>
 
 const read: RegisterInput<number> = { type: 'read' }
 const write = (value: number, key = ''): RegisterInput<number> => ({ type: 'write', value, key })
@@ -187,7 +187,7 @@ test('an operation that returns before it is invoked is an error', () => {
  * 40 concurrent additions of whole numbers with unknown outcomes, and a read of 0.5. No additions lead to 0.5, but the
  * checker would have to try all 2^40 subsets to find that out.
  */
-const hopeless: Operation<CounterInput, number>[] = [
+const hopeless: RecordedOperation<CounterInput, number>[] = [
   ...Array.from({ length: 40 }, (_, i) => lost<CounterInput>(i, { type: 'add', by: 2 ** i }, 0)),
   done<CounterInput, number>(99, { type: 'read' }, 0.5, [1, 2]),
 ]
@@ -210,7 +210,7 @@ function longHistory(
   operations: number,
   keys: number,
   unknownOneIn: number,
-): Operation<RegisterInput<number>, RegisterOutput<number>>[] {
+): RecordedOperation<RegisterInput<number>, RegisterOutput<number>>[] {
   const values = new Map<string | undefined, number>()
   let written = 0
   return randomHistory(new Random(5), {
@@ -263,13 +263,13 @@ const acquire = (owner: string): LockInput => ({ type: 'acquire', owner })
 const release = (owner: string): LockInput => ({ type: 'release', owner })
 
 /** Returns a history of operations that do not overlap. */
-function schedule(...steps: [LockInput, LockOutput | 'lost'][]): Operation<LockInput, LockOutput>[] {
+function schedule(...steps: [LockInput, LockOutput | 'lost'][]): RecordedOperation<LockInput, LockOutput>[] {
   return steps.map(([input, output], turn) =>
     output === 'lost' ? lost(1, input, turn * 2) : done(1, input, output, [turn * 2, turn * 2 + 1]),
   )
 }
 
-const lockVerdict = (history: readonly Operation<LockInput, LockOutput>[]): string =>
+const lockVerdict = (history: readonly RecordedOperation<LockInput, LockOutput>[]): string =>
   checkLinearizable(history, lockModel()).verdict
 
 test('a lock has one holder', () => {

@@ -2,7 +2,7 @@
 // Wing 1990, theorem 1). The problem is NP-complete, so the search has a limit.
 
 import { explainViolation, nameOfPart } from './explain.ts'
-import { assertInstants, type Model, type Operation } from './history.ts'
+import { assertInstants, type Model, type RecordedOperation } from './history.ts'
 import { Search } from './search.ts'
 
 /** Only `ok` means that the history is linearizable. */
@@ -39,14 +39,14 @@ export type Linearizability =
  * @throws {RangeError} an operation returned before it was invoked
  */
 export function checkLinearizable<State, Input, Output>(
-  history: readonly Operation<NoInfer<Input>, NoInfer<Output>>[],
+  history: readonly RecordedOperation<NoInfer<Input>, NoInfer<Output>>[],
   model: Model<State, Input, Output>,
   { stepsMax = 1_000_000 }: Limits = {},
 ): Linearizability {
   history.forEach(assertInstants)
   const budget = { steps: 0, stepsMax }
   let tooLarge: Linearizability | undefined
-  const parts = new Map<string | number | undefined, Operation<Input, Output>[]>()
+  const parts = new Map<string | number | undefined, RecordedOperation<Input, Output>[]>()
   for (const operation of history) {
     const key = model.key?.(operation.input)
     const part = parts.get(key)

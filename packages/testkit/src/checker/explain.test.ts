@@ -4,14 +4,14 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { checkLinearizable } from './check-linearizable.ts'
 import { done, lost } from './history.test-support.ts'
-import type { Model, Operation } from './history.ts'
+import type { Model, RecordedOperation } from './history.ts'
 import { counterModel, type RegisterInput, type RegisterOutput, registerModel } from './models.ts'
 
 const write = (value: number): RegisterInput<number> => ({ type: 'write', key: 'x', value })
 const read: RegisterInput<number> = { type: 'read', key: 'x' }
 
 function explanationOf<State, Input, Output>(
-  history: readonly Operation<Input, Output>[],
+  history: readonly RecordedOperation<Input, Output>[],
   model: Model<State, Input, Output>,
 ): string {
   const result = checkLinearizable(history, model)
@@ -19,7 +19,7 @@ function explanationOf<State, Input, Output>(
 }
 
 test('the explanation of a stale read shows the operations before it', () => {
-  const history: Operation<RegisterInput<number>, RegisterOutput<number>>[] = [
+  const history: RecordedOperation<RegisterInput<number>, RegisterOutput<number>>[] = [
     done(1, write(1), undefined, [0, 10]),
     done(2, write(2), undefined, [5, 20]),
     lost(4, write(3), 30),

@@ -2,7 +2,7 @@
 // Below are the operations whose times allow them to come next. None of them makes a complete order possible.
 
 import { inspect } from 'node:util'
-import { isCompleted, latestEffectAt, type Model, type Operation, unknownOutput } from './history.ts'
+import { isCompleted, latestEffectAt, type Model, type RecordedOperation, unknownOutput } from './history.ts'
 import type { LongestOrder } from './search.ts'
 
 /** Maximum number of operations that an explanation shows before the violation. */
@@ -12,7 +12,7 @@ const candidatesShownMax = 8
 
 export function explainViolation<State, Input, Output>(
   name: string,
-  operations: readonly Operation<Input, Output>[],
+  operations: readonly RecordedOperation<Input, Output>[],
   longest: LongestOrder<State, Input, Output>,
   model: Model<State, Input, Output>,
 ): string {
@@ -35,7 +35,7 @@ export function explainViolation<State, Input, Output>(
 export function explainOrder<State, Input, Output>(
   name: string,
   { tail, state }: Pick<LongestOrder<State, Input, Output>, 'tail' | 'state'>,
-  operation: Operation<Input, Output>,
+  operation: RecordedOperation<Input, Output>,
   model: Model<State, Input, Output>,
 ): string {
   const lines = drawTimeline(tail, [operation], model)
@@ -50,8 +50,8 @@ export function explainOrder<State, Input, Output>(
 /** Explains that `earlier` was applied before `later`, although `later` had returned before `earlier` was invoked. */
 export function explainTimes<State, Input, Output>(
   name: string,
-  earlier: Operation<Input, Output>,
-  later: Operation<Input, Output>,
+  earlier: RecordedOperation<Input, Output>,
+  later: RecordedOperation<Input, Output>,
   model: Model<State, Input, Output>,
 ): string {
   return [
@@ -80,14 +80,14 @@ const columnsPerInstant = 3
  * for the operations in the order, and ✗ for the others. Columns show the order of instants, not durations.
  */
 function drawTimeline<State, Input, Output>(
-  inOrder: readonly Operation<Input, Output>[],
-  others: readonly Operation<Input, Output>[],
+  inOrder: readonly RecordedOperation<Input, Output>[],
+  others: readonly RecordedOperation<Input, Output>[],
   model: Model<State, Input, Output>,
 ): string[] {
-  const describe = ({ input, output }: Operation<Input, Output>): string =>
+  const describe = ({ input, output }: RecordedOperation<Input, Output>): string =>
     model.describe?.(input, output) ??
     `${show(input)} → ${output === unknownOutput ? 'unknown' : show(output)}`
-  const row = (mark: string, operation: Operation<Input, Output>) => ({
+  const row = (mark: string, operation: RecordedOperation<Input, Output>) => ({
     label: `  ${mark} client ${operation.client}: ${describe(operation)}`,
     operation,
   })
@@ -101,7 +101,7 @@ function drawTimeline<State, Input, Output>(
   return rows.map(({ label, operation }) => `${label.padEnd(labelWidth)}  ${bar(operation, columnOf)}`)
 }
 
-function bar(operation: Operation<unknown, unknown>, columnOf: ReadonlyMap<number, number>): string {
+function bar(operation: RecordedOperation<unknown, unknown>, columnOf: ReadonlyMap<number, number>): string {
   const start = columnOf.get(operation.invokedAt) ?? 0
   const end = columnOf.get(latestEffectAt(operation)) ?? columnOf.size * columnsPerInstant
   if (start === end) return `${' '.repeat(start)}┼`

@@ -20,21 +20,21 @@ export interface CompletedOperation<Input, Output> {
 /** An operation that takes effect once at some instant after its invocation, or never. */
 export type UnknownOperation<Input> = Omit<CompletedOperation<Input, UnknownOutput>, 'returnedAt'>
 
-export type Operation<Input, Output> = CompletedOperation<Input, Output> | UnknownOperation<Input>
+export type RecordedOperation<Input, Output> = CompletedOperation<Input, Output> | UnknownOperation<Input>
 
 export function isCompleted<Input, Output>(
-  operation: Operation<Input, Output>,
+  operation: RecordedOperation<Input, Output>,
 ): operation is CompletedOperation<Input, Output> {
   return operation.output !== unknownOutput
 }
 
 /** Returns the instant after which an operation can no longer take effect. */
-export function latestEffectAt(operation: Operation<unknown, unknown>): number {
+export function latestEffectAt(operation: RecordedOperation<unknown, unknown>): number {
   return isCompleted(operation) ? operation.returnedAt : Number.POSITIVE_INFINITY
 }
 
 /** @throws {RangeError} an instant is not a number, or an operation returned before it was invoked */
-export function assertInstants(operation: Operation<unknown, unknown>): void {
+export function assertInstants(operation: RecordedOperation<unknown, unknown>): void {
   const { client, invokedAt } = operation
   if (!(invokedAt <= latestEffectAt(operation))) {
     throw new RangeError(

@@ -5,7 +5,7 @@ import * as assert from 'uvu/assert'
 import { Random } from '../simulate/world/random.ts'
 import { isLinearizableByBruteForce } from './brute-force.test-support.ts'
 import { done, lost } from './history.test-support.ts'
-import type { Operation } from './history.ts'
+import type { RecordedOperation } from './history.ts'
 import { violationInOrder } from './known-order.ts'
 import { type CounterInput, counterModel } from './models.ts'
 import { randomHistory, spoil } from './random-history.test-support.ts'
@@ -41,7 +41,7 @@ const add = (by: number, key = 'x'): CounterInput => ({ type: 'add', by, key })
 const read = (key = 'x'): CounterInput => ({ type: 'read', key })
 
 test('violationInOrder accepts an order that the model allows, even with unknown outcomes', () => {
-  const order: Operation<CounterInput, number>[] = [
+  const order: RecordedOperation<CounterInput, number>[] = [
     done(1, add(2), 2, [0, 1]),
     lost(2, add(3), 0),
     done(3, read(), 5, [2, 3]),

@@ -2,7 +2,7 @@
 // order has to be tried.
 
 import { explainOrder, explainTimes, nameOfPart, tailLength } from './explain.ts'
-import { latestEffectAt, type Model, type Operation } from './history.ts'
+import { latestEffectAt, type Model, type RecordedOperation } from './history.ts'
 
 /**
  * Applies operations to a model in the given order. Returns an explanation of the first violation, or `undefined`.
@@ -12,14 +12,14 @@ import { latestEffectAt, type Model, type Operation } from './history.ts'
  * - two operations on the same key are in the wrong order: B had returned before A was invoked, but A comes first.
  */
 export function violationInOrder<State, Input, Output>(
-  order: readonly Operation<Input, Output>[],
+  order: readonly RecordedOperation<Input, Output>[],
   model: Model<State, Input, Output>,
 ): string | undefined {
   type Part = {
     readonly state: State
-    readonly tail: readonly Operation<Input, Output>[]
+    readonly tail: readonly RecordedOperation<Input, Output>[]
     /** The operation that was invoked last. */
-    readonly latest: Operation<Input, Output>
+    readonly latest: RecordedOperation<Input, Output>
   }
   const parts = new Map<string | number | undefined, Part>()
   for (const operation of order) {

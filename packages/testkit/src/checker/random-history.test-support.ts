@@ -2,7 +2,7 @@
 // linearizable. `spoil` changes one output, after which many histories are no longer linearizable.
 
 import type { Random } from '../simulate/world/random.ts'
-import { isCompleted, type Operation, unknownOutput } from './history.ts'
+import { isCompleted, type RecordedOperation, unknownOutput } from './history.ts'
 
 /** Applies an operation to the object and returns its output. Operations come one after the other. */
 export type Perform<Input, Output> = (input: Input) => Output
@@ -20,8 +20,8 @@ export interface RandomHistory<Input, Output> {
 export function randomHistory<Input, Output>(
   random: Random,
   { operations, input, perform, unknownOneIn, reach }: RandomHistory<Input, Output>,
-): Operation<Input, Output>[] {
-  return Array.from({ length: operations }, (_, moment): Operation<Input, Output> => {
+): RecordedOperation<Input, Output>[] {
+  return Array.from({ length: operations }, (_, moment): RecordedOperation<Input, Output> => {
     const operation = {
       client: random.below(3),
       input: input(random),
@@ -38,8 +38,8 @@ export function randomHistory<Input, Output>(
 /** Gives one operation the output of another. */
 export function spoil<Input, Output>(
   random: Random,
-  history: readonly Operation<Input, Output>[],
-): Operation<Input, Output>[] {
+  history: readonly RecordedOperation<Input, Output>[],
+): RecordedOperation<Input, Output>[] {
   const completed = history.filter(isCompleted)
   if (completed.length === 0) return [...history]
   const [victim, donor] = [random.pick(completed), random.pick(completed)]

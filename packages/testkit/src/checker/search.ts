@@ -5,16 +5,16 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Linearizability } from './check-linearizable.ts'
 import { tailLength } from './explain.ts'
-import { isCompleted, latestEffectAt, type Model, type Operation } from './history.ts'
+import { isCompleted, latestEffectAt, type Model, type RecordedOperation } from './history.ts'
 
 /** The longest order that the search has found. */
 export interface LongestOrder<State, Input, Output> {
   /** Number of completed operations in the order. */
   readonly completed: number
-  readonly tail: readonly Operation<Input, Output>[]
+  readonly tail: readonly RecordedOperation<Input, Output>[]
   readonly state: State
   /** Operations whose times allow them to come next. */
-  readonly candidates: readonly Operation<Input, Output>[]
+  readonly candidates: readonly RecordedOperation<Input, Output>[]
 }
 
 /** Calls of the model's `step` so far, for all keys together, and their limit. */
@@ -26,16 +26,16 @@ interface Budget {
 /** A node of the search: the state after the operations taken so far, and the operations that may follow. */
 interface Node<State, Input, Output> {
   /** The operation that led here, or `null` at the root. */
-  readonly entry: Entry<Operation<Input, Output>> | null
+  readonly entry: Entry<RecordedOperation<Input, Output>> | null
   readonly state: State
-  readonly candidates: readonly Entry<Operation<Input, Output>>[]
+  readonly candidates: readonly Entry<RecordedOperation<Input, Output>>[]
   tried: number
 }
 
 export class Search<State, Input, Output> {
   readonly #model: Model<State, Input, Output>
-  readonly #completed: Pending<Operation<Input, Output>>
-  readonly #unknown: Pending<Operation<Input, Output>>
+  readonly #completed: Pending<RecordedOperation<Input, Output>>
+  readonly #unknown: Pending<RecordedOperation<Input, Output>>
   readonly #equal: (a: State, b: State) => boolean
   /**
    * States that the search has reached, by the set of operations taken. This set and the state determine which
@@ -45,7 +45,7 @@ export class Search<State, Input, Output> {
   readonly #path: Node<State, Input, Output>[]
   longest: LongestOrder<State, Input, Output>
 
-  constructor(operations: readonly Operation<Input, Output>[], model: Model<State, Input, Output>) {
+  constructor(operations: readonly RecordedOperation<Input, Output>[], model: Model<State, Input, Output>) {
     const byInvocation = operations.toSorted((a, b) => a.invokedAt - b.invokedAt)
     this.#model = model
     this.#completed = new Pending(byInvocation.filter(isCompleted))
@@ -75,8 +75,8 @@ export class Search<State, Input, Output> {
    * Read-only operations come first, then those that return soonest. Operations with unknown outcomes come last,
    * because most of them had no effect.
    */
-  #candidates(): Entry<Operation<Input, Output>>[] {
-    const candidates: Entry<Operation<Input, Output>>[] = []
+  #candidates(): Entry<RecordedOperation<Input, Output>>[] {
+    const candidates: Entry<RecordedOperation<Input, Output>>[] = []
     let horizon = Number.POSITIVE_INFINITY
     for (const list of [this.#completed, this.#unknown]) {
       // The lists are in the order of invocation, so the first operation that is too late ends the loop.
@@ -89,17 +89,17 @@ export class Search<State, Input, Output> {
   }
 
   /** Returns finite numbers, because the difference of two infinite ones is NaN. */
-  #rank(operation: Operation<Input, Output>): number {
+  #rank(operation: RecordedOperation<Input, Output>): number {
     return this.#isReadOnly(operation)
       ? -Number.MAX_VALUE
       : Math.min(latestEffectAt(operation), Number.MAX_VALUE)
   }
 
-  #isReadOnly({ input }: Operation<Input, Output>): boolean {
+  #isReadOnly({ input }: RecordedOperation<Input, Output>): boolean {
     return this.#model.readOnly?.(input) ?? false
   }
 
-  #try(entry: Entry<Operation<Input, Output>>, node: Node<State, Input, Output>): void {
+  #try(entry: Entry<RecordedOperation<Input, Output>>, node: Node<State, Input, Output>): void {
     const { ok, state } = this.#model.step(node.state, entry.item.input, entry.item.output)
     if (!ok) return
     // An operation with an unknown outcome can be left out if it would change nothing here.
@@ -123,7 +123,7 @@ export class Search<State, Input, Output> {
     if (left?.entry) this.#listOf(left.entry).putBack(left.entry)
   }
 
-  #listOf({ item }: Entry<Operation<Input, Output>>): Pending<Operation<Input, Output>> {
+  #listOf({ item }: Entry<RecordedOperation<Input, Output>>): Pending<RecordedOperation<Input, Output>> {
     return isCompleted(item) ? this.#completed : this.#unknown
   }
 

@@ -211,7 +211,8 @@ export class CorosyncCluster {
   }
 
   async #setDirection(from: number, to: number, blocked: boolean): Promise<void> {
-    const [source, target] = [this.node(from).id, this.node(to).id]
+    const source = this.node(from).id
+const target = this.node(to).id
     await this.#network.setBlocked((one, other) =>
       one === source && other === target ? blocked : this.#network.isBlocked(one, other),
     )

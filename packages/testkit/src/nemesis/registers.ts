@@ -121,7 +121,7 @@ export type ClientInput =
 
 /** The orders that the nemesis sends to the process of a replica. */
 export interface Orders {
-  client(asked: { input: ClientInput; deadlineMs: number }): Outcome
+  client(asked: { input: ClientInput; deadlineMs: number }): RegisterResult
   /** Returns `null` if the replica is not open yet. */
   status(asked: null): StatusSummary | null
   /** Returns the digest of a state that contains everything committed before the process received the order. */
@@ -132,7 +132,7 @@ export interface Orders {
 }
 
 /** Outcome of a client's operation. `invokedAt` and `returnedAt` are values of `instantMs`. */
-export interface Outcome {
+export interface RegisterResult {
   readonly invokedAt: number
   readonly returnedAt: number
   /** `unapplied` operations certainly had no effect. `unknown` operations may have had an effect. */

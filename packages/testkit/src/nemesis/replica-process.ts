@@ -9,7 +9,7 @@ import type { ControlledProcess } from './reconciler.ts'
 import type {
   ClientInput,
   Orders,
-  Outcome,
+  RegisterResult,
   ReplicaSettings,
   Report,
   ResponseMessage,
@@ -106,7 +106,7 @@ export class ReplicaProcess {
   }
 
   /** Performs an operation of a client. If the process ends first, the outcome of a command is unknown. */
-  async perform(input: ClientInput, deadlineMs: number): Promise<Outcome> {
+  async perform(input: ClientInput, deadlineMs: number): Promise<RegisterResult> {
     const invokedAt = instantMs()
     try {
       return await this.order('client', { input, deadlineMs })

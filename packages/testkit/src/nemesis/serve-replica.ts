@@ -15,7 +15,7 @@ import {
   digestOf,
   type OrderMessage,
   type Orders,
-  type Outcome,
+  type RegisterResult,
   type ReplicaSettings,
   registerAt,
   registers,
@@ -143,7 +143,7 @@ async function perform(
   replica: RegisterReplica | undefined,
   input: ClientInput,
   deadlineMs: number,
-): Promise<Outcome> {
+): Promise<RegisterResult> {
   const invokedAt = instantMs()
   if (replica === undefined) return { invokedAt, returnedAt: invokedAt, became: 'unapplied', code: 'NotOpen' }
   try {
@@ -161,7 +161,7 @@ async function call(
   replica: RegisterReplica,
   input: ClientInput,
   deadlineMs: number,
-): Promise<Pick<Outcome, 'value' | 'place'>> {
+): Promise<Pick<RegisterResult, 'value' | 'place'>> {
   const caller = replica.with({ deadlineMs })
   if (input.type === 'compare-and-set') return { value: await caller.submit.compareAndSet(input) }
   if (input.type === 'read') {

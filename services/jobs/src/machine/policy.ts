@@ -8,7 +8,10 @@ import { durationForm, parseDuration } from '@quorate/client/base'
 import { reject } from './rejections.ts'
 import { type Cause, type Ending, isQueued, type Job, type Run } from './state.ts'
 
-const [secondMs, minuteMs, hourMs, dayMs] = [1_000, 60_000, 3_600_000, 86_400_000]
+const secondMs = 1_000
+const minuteMs = 60_000
+const hourMs = 3_600_000
+const dayMs = 86_400_000
 
 /** A run that starts at most this long after its due time is on time. */
 const onTimeMs = minuteMs

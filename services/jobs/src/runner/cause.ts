@@ -19,7 +19,9 @@ export function describeCause(
 ): DescribedCause {
   if (cause.type !== 'job') return cause
   const { job, on, run, node } = cause
-  const [message, output, host] = [clean(cause.message), clean(cause.output), cause.host && clean(cause.host)]
+  const message = clean(cause.message)
+const output = clean(cause.output)
+const host = cause.host && clean(cause.host)
   const address = ['jobs', encodeURIComponent(job), ...(run === null ? [] : [run])].join('/')
   const link = pageUrl && `${pageUrl.replace(/\/$/, '')}/#/${address}`
   const ids = [node !== null && `node ${node}`, run !== null && `run ${run}`].filter(Boolean).join(', ')

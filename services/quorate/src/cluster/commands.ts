@@ -35,7 +35,7 @@ import {
   init,
   join,
   lookMs,
-  type Outcome,
+  type SetUpResult,
   repeatWhileWaiting,
   responseTimeoutMs,
   sayWaiting,
@@ -77,7 +77,7 @@ export function clusterCommands(cli: Command, io: Io): void {
     .description('create a cluster, and add and remove its hosts')
     .addHelpText('after', notes)
 
-  const report = async (json: boolean | undefined, work: () => Promise<Outcome>): Promise<void> => {
+  const report = async (json: boolean | undefined, work: () => Promise<SetUpResult>): Promise<void> => {
     const outcome = await unlessAborted(io.signal, work).catch((error) =>
       Promise.reject(forShell(error, quorate)),
     )
@@ -291,7 +291,7 @@ const describeVoters = (voters: readonly number[]): string =>
     ? 'It was the last one'
     : `The voters are ${voters.join(', ')}. ${describeTolerance(voters)}`
 
-function describeOutcome({ node, voters, absentServices, address, token, id }: Outcome): string {
+function describeOutcome({ node, voters, absentServices, address, token, id }: SetUpResult): string {
   const role = voters.includes(node) ? 'voter' : 'standby'
   const others = absentServices?.map(describeAbsence) ?? [
     {

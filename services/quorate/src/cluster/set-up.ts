@@ -44,7 +44,7 @@ import { createToken, formatToken, hashCa, type JoinToken, proveToken, unseal } 
 export const hostPattern: RegExp = /^[\w.:[\]-]+$/
 
 /** The result of each command, which `--json` prints. */
-export interface Outcome {
+export interface SetUpResult {
   /** Node id of this host. */
   readonly node: number
   readonly voters: readonly number[]
@@ -87,7 +87,7 @@ export interface InitOptions {
 export async function init(
   { addresses: given, tokenMs, backup: file }: InitOptions,
   io: Io,
-): Promise<Outcome> {
+): Promise<SetUpResult> {
   await checkHost()
   // A missing or damaged backup must leave the host as it is.
   await using backup = file === undefined ? file : await (await loadStorageActions()).readBackup(file, io)
@@ -136,7 +136,7 @@ export interface JoinOptions {
   readonly ca: string | undefined
 }
 
-export async function join({ url, token, addresses: given, ca }: JoinOptions, io: Io): Promise<Outcome> {
+export async function join({ url, token, addresses: given, ca }: JoinOptions, io: Io): Promise<SetUpResult> {
   await checkHost()
   const ownId = readOwnClusterId()
   if (ownId === null) await checkUnused()
@@ -190,7 +190,7 @@ export async function join({ url, token, addresses: given, ca }: JoinOptions, io
   return await invite(client, token.clusterId, io)
 }
 
-export async function createJoinToken(io: Io): Promise<Outcome> {
+export async function createJoinToken(io: Io): Promise<SetUpResult> {
   await checkHost()
   const clusterId = readOwnClusterId()
   if (clusterId === null)
@@ -253,7 +253,8 @@ const findOwn = ({ node, nodes }: Status): NodeReport | undefined => nodes.find(
 /** Waits until this host's node is up to date. @throws {CliError} it makes no progress */
 async function untilReady(client: ClusterClient, io: Io): Promise<void> {
   let isAnnounced = false
-  const [say, sayFromMs] = [withoutRepeats(io.problem), performance.now() + longWaitMs]
+  const say = withoutRepeats(io.problem)
+const sayFromMs = performance.now() + longWaitMs
   for (let endMs = performance.now() + progressTimeoutMs; ; ) {
     const status = await client.status().catch((error) => {
       if (error instanceof ServiceError && error.code === 'unavailable') return null
@@ -299,7 +300,7 @@ async function untilSettled(client: ClusterClient, io: Io): Promise<void> {
 }
 
 /** Creates a join token that works at this host. */
-async function invite(client: ClusterClient, clusterId: string, { signal }: Io): Promise<Outcome> {
+async function invite(client: ClusterClient, clusterId: string, { signal }: Io): Promise<SetUpResult> {
   const ca: string = resultOf(await client.nodes.ask(() => ({ method: 'GET', path: '/tls/ca' })))
   const status = await client.status()
   const url = findOwn(status)?.url
@@ -312,7 +313,8 @@ async function invite(client: ClusterClient, clusterId: string, { signal }: Io):
   // Root pastes the address into a shell, and a URL from the service may contain `;` or `$(`.
   if (!hostPattern.test(hostname))
     throw new CliError(1, plain(`The URL of this node has no valid host name (got ${url})`))
-  const [token, expiresAtMs] = [createToken(clusterId, ca), Date.now() + tokenTtlMs]
+  const token = createToken(clusterId, ca)
+const expiresAtMs = Date.now() + tokenTtlMs
   await writeInvitation(token, expiresAtMs)
   // The group may be in a round, because this node has just joined.
   await using patient = new ClusterClient({ urls: [client.nodes.current.url], deadlineMs: responseTimeoutMs })

@@ -9,7 +9,7 @@ import { structuredPatch } from 'diff'
 import { nextTimesText } from './output.ts'
 import { type FileJob, type Jobs, yamlOf } from './yaml.ts'
 
-export interface Change {
+export interface PlannedChange {
   readonly job: string
   readonly before: JobInfo | undefined
   /** `undefined` deletes the job. */
@@ -17,7 +17,7 @@ export interface Change {
 }
 
 /** Returns the changes that turn the current jobs into the wanted ones. */
-export function changesTo(present: readonly JobInfo[], wanted: Jobs, isPruned: boolean): Change[] {
+export function changesTo(present: readonly JobInfo[], wanted: Jobs, isPruned: boolean): PlannedChange[] {
   const before = new Map(present.map((job) => [job.name, job]))
   const specs = new Map(Object.entries(wanted))
   const names = [
@@ -53,7 +53,7 @@ function inOrder(specs: ReadonlyMap<string, JobSpec>): Set<string> {
 }
 
 /** Shows a change like `diff -u`, followed by a comment with the next times of the job. */
-export function differenceOf({ job, before, spec }: Change): string {
+export function differenceOf({ job, before, spec }: PlannedChange): string {
   const [old, now] = [comparable(before, spec), spec].map((each) =>
     each === undefined ? '' : yamlOf({ [job]: each }),
   )
@@ -69,7 +69,7 @@ export function differenceOf({ job, before, spec }: Change): string {
 const concurrencyMax = 16
 
 /** Returns the changes in the steps in which they are made. Jobs with `after` come last, one by one: see `inOrder`. */
-const toSteps = (changes: readonly Change[]): (readonly Change[])[] => [
+const toSteps = (changes: readonly PlannedChange[]): (readonly PlannedChange[])[] => [
   changes.filter(({ spec }) => spec !== undefined && spec.after === undefined),
   changes.filter(({ spec }) => spec === undefined),
   ...changes.filter(({ spec }) => spec?.after !== undefined).map((change) => [change]),
@@ -77,8 +77,8 @@ const toSteps = (changes: readonly Change[]): (readonly Change[])[] => [
 
 /** Calls `act` for several changes at a time. After a failure, it starts no more, and throws the first change's error. */
 async function forEachChange(
-  changes: readonly Change[],
-  act: (change: Change) => Promise<void>,
+  changes: readonly PlannedChange[],
+  act: (change: PlannedChange) => Promise<void>,
 ): Promise<void> {
   const left = changes.entries()
   const errors = new Map<number, unknown>()
@@ -100,7 +100,7 @@ async function forEachChange(
 export async function checkChanges(
   client: JobClient,
   present: readonly JobInfo[],
-  changes: readonly Change[],
+  changes: readonly PlannedChange[],
 ): Promise<void> {
   const reject = (job: string, problem: string): never => {
     throw new CliError(1, plain(`Nothing was changed, because the change of '${job}' would fail. ${problem}`))
@@ -155,7 +155,7 @@ const withoutPaused = ({ paused: _, ...spec }: FileJob): JobSpec => spec
 /** @throws the error of a change that failed. Changes that had not started are not made */
 export async function makeChanges(
   client: JobClient,
-  changes: readonly Change[],
+  changes: readonly PlannedChange[],
   { progress, problem }: Io,
 ): Promise<void> {
   let count = 0
@@ -173,7 +173,7 @@ export async function makeChanges(
 }
 
 /** Makes a change. Fails if somebody else has changed the job since the difference was shown. */
-async function make(client: JobClient, { job, before, spec }: Change): Promise<void> {
+async function make(client: JobClient, { job, before, spec }: PlannedChange): Promise<void> {
   const condition = before?.revision ?? 'absent'
   try {
     if (spec === undefined) await client.delete(job, { condition })

@@ -102,7 +102,8 @@ export function importCommand(group: Command, io: Io): void {
     .option('--time-zone <zone>', 'time zone of the crontab; default: that of this host')
     .action(
       async (_, given, { timeZone = new Intl.DateTimeFormat().resolvedOptions().timeZone, ...options }) => {
-        const [parts, names] = [[] as string[], new Set<string>()]
+        const parts = [] as string[]
+const names = new Set<string>()
         for (const file of await listCrontabs(given, io)) {
           const { system = isSystemCrontab(file), user = ownerOfCrontab(file) } = options
           const crontab = await readInput(file, io)

@@ -163,7 +163,8 @@ class Source {
   }
 
   async *readKeys(): AsyncGenerator<ImportedKey> {
-    let [request, limit] = [{ ...selectKeys(this.#options), revision: this.revision }, page.firstKeys]
+    let request = { ...selectKeys(this.#options), revision: this.revision }
+let limit = page.firstKeys
     for (let hasMore = true; hasMore; ) {
       const { kvs = [], more = false } = await this.#etcd.call('KV/Range', { ...request, limit })
       yield* kvs.map(toImported)

@@ -38,7 +38,8 @@ export async function sendInParts<Item>(
     const { key } = contentOf(item)
     return `The key '${plain(key.slice(0, shownLengthMax))}${key.length > shownLengthMax ? '...' : ''}'`
   }
-  let [keys, bytes] = [[] as Item[], 0]
+  let keys = [] as Item[]
+let bytes = 0
   try {
     for await (const item of items) {
       const { key, keyBase64, value, encoding } = contentOf(item)

@@ -59,7 +59,8 @@ class TreeWriter {
 
   *#writeLeaves(bucket: Bucket): Pages<Child[]> {
     const leaves: Child[] = []
-    let [entries, bytes] = [[] as Entry[], headerBytes]
+    let entries = [] as Entry[]
+let bytes = headerBytes
     for (const entry of bucket()) {
       if (entry === undefined) {
         yield
@@ -139,8 +140,12 @@ function createPage(id: number, kind: number, count: number, contentBytes: numbe
 
 function encodeMeta(id: number, pageCount: number): Buffer {
   const page = createPage(id, kinds.meta, 0, 0)
-  const [magic, version, flags] = [0xed0cdaed, 2, 0]
-  const [root, sequence, transaction] = [pageCount - 1, 0, id]
+  const magic = 0xed0cdaed
+const version = 2
+const flags = 0
+  const root = pageCount - 1
+const sequence = 0
+const transaction = id
   let end = headerBytes
   for (const each of [magic, version, pageBytes, flags]) end = page.writeUInt32LE(each, end)
   for (const each of [root, sequence, ids.freelist, pageCount, transaction])

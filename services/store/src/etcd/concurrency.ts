@@ -5,7 +5,7 @@ import { Rejection } from '@quorate/core'
 import { RpcError, type StreamItem } from '@quorate/server/internal'
 import type { KeyValue, RangeQuery, RangeResult, Version } from '../machine/reads.ts'
 import { type Key, type KeyRange, keyBytes, oneKey, withPrefix } from '../machine/state.ts'
-import { type Comparison, type Operation, only, type TransactionResult } from '../machine/transactions.ts'
+import { type Comparison, type TransactionStep, only, type TransactionResult } from '../machine/transactions.ts'
 import { etcdError, explain } from './errors.ts'
 import {
   type Bytes,
@@ -69,8 +69,8 @@ class ContenderQueues {
     const lease =
       toLease(contest.lease) ?? (await store.grant(this.#call, { id: null, ttlMs: defaultTtlMs })).id
     const key = below(contest).from + lease.toString(16)
-    const put: Operation = { type: 'put', key, value: value ?? new Uint8Array(), lease }
-    const read: Operation = { type: 'range', range: oneKey(key) }
+    const put: TransactionStep = { type: 'put', key, value: value ?? new Uint8Array(), lease }
+    const read: TransactionStep = { type: 'range', range: oneKey(key) }
     const { revision, succeeded, results } = await this.#run(wasCreatedAt(key, 0), [put], [read])
     if (succeeded) return { key, lease, createRevision: revision, revision }
     const { createRevision, value: old } = (results[0] as RangeResult).keys[0] as KeyValue
@@ -146,8 +146,8 @@ class ContenderQueues {
   /** In these services, etcd reports the errors of the store with the code Unknown. */
   async #run(
     comparisons: Comparison[],
-    success: Operation[],
-    otherwise: Operation[] = [],
+    success: TransactionStep[],
+    otherwise: TransactionStep[] = [],
   ): Promise<TransactionResult> {
     try {
       return await this.#etcd.store.transact(this.#call, { comparisons, success, failure: otherwise })

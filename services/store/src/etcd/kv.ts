@@ -7,7 +7,7 @@ import type { Settings } from '../machine/settings.ts'
 import { contains, type Key, type KeyRange } from '../machine/state.ts'
 import type {
   Comparison,
-  Operation,
+  TransactionStep,
   OperationResult,
   Transaction,
   TransactionResult,
@@ -136,7 +136,7 @@ function readRequest(request: TxnRequest, settings: Settings): Transaction {
     const count = Math.max(compare.length, success.length, failure.length)
     total += compare.length + success.length + failure.length
     if (count > most || total > countOperationsMax(settings)) throw etcdError('tooManyOperations')
-    const readOperation = (each: RequestOp): Operation =>
+    const readOperation = (each: RequestOp): TransactionStep =>
       each.request_txn
         ? { type: 'transaction', ...readTransaction(each.request_txn, most - count) }
         : readStep(each)
@@ -161,11 +161,12 @@ function readStep({
   request_range: range,
   request_put: put,
   request_delete_range: removal,
-}: RequestOp): Operation {
+}: RequestOp): TransactionStep {
   if (range) return { type: 'range', ...readQuery(checkKey(range)) }
   if (removal) return { type: 'delete', range: toRange(checkKey(removal)), withPrevious: removal.prev_kv }
   if (!put) throw etcdError('keyNotFound')
-  const [key, lease] = [toKey(checkKey(put).key), toLease(put.lease)]
+  const key = toKey(checkKey(put).key)
+const lease = toLease(put.lease)
   if (put.ignore_value && put.value.length > 0) throw etcdError('valueProvided')
   if (put.ignore_lease && lease !== null) throw etcdError('leaseProvided')
   return {
@@ -245,7 +246,8 @@ function listWrites(branch: readonly RequestOp[], budget: { steps: number }): Wr
   }
   for (const { request_txn: inner } of branch) {
     if (!inner) continue
-    const [success, failure] = [listWrites(inner.success, budget), listWrites(inner.failure, budget)]
+    const success = listWrites(inner.success, budget)
+const failure = listWrites(inner.failure, budget)
     for (const key of new Set([...success.puts, ...failure.puts])) add(key)
     deletes.push(...success.deletes, ...failure.deletes)
   }

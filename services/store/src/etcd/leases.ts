@@ -76,7 +76,8 @@ export function leaseMethods({ store, header }: Etcd): Methods {
             const lease = store.describeLease(state, identity, id, withKeys)
             const known = { header: header(state.revision), ID: `${id}` }
             if (lease === null) return { ...known, TTL: -1 }
-            const [TTL, grantedTTL] = [Math.floor(lease.remainingMs / 1_000), Math.ceil(lease.ttlMs / 1_000)]
+            const TTL = Math.floor(lease.remainingMs / 1_000)
+const grantedTTL = Math.ceil(lease.ttlMs / 1_000)
             return { ...known, TTL, grantedTTL, keys: lease.keys.map(keyBytes) }
           }),
     },

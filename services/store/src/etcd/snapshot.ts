@@ -28,7 +28,8 @@ export function* encodeSnapshot(state: StoreState): Generator<Buffer | undefined
     meta: () => ['finishedCompactRev', 'scheduledCompactRev'].map((name) => [Buffer.from(name), compacted]),
   })
   const hash = createHash('sha256')
-  let [pages, bytes] = [[] as Buffer[], 0]
+  let pages = [] as Buffer[]
+let bytes = 0
   for (const page of file) {
     if (page !== undefined) {
       hash.update(page)

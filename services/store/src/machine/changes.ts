@@ -4,7 +4,7 @@ import { type Context, estimateRowBytes } from '@quorate/core'
 import { charge, estimateLeaseBytes, estimatePointerBytes } from './quotas.ts'
 import { keyBytesMax } from './settings.ts'
 import {
-  type Change,
+  type KeyWrite,
   type Key,
   type Lease,
   leaseKey,
@@ -18,11 +18,11 @@ import {
 } from './state.ts'
 
 /** Returns what a change counts in the size of a response. */
-export const sizeOfChange = ({ key, value }: Pick<Change, 'key' | 'value'>): number =>
+export const sizeOfChange = ({ key, value }: Pick<KeyWrite, 'key' | 'value'>): number =>
   500 + key.length + (value?.length ?? 0)
 
 /** Returns the last put of a key that exists. */
-export function findKey({ keys, changes }: StoreState, key: Key): Change | undefined {
+export function findKey({ keys, changes }: StoreState, key: Key): KeyWrite | undefined {
   const position = keys.get(key)
   return position === undefined ? undefined : changes.get(position)
 }
@@ -40,10 +40,10 @@ export function dropLease(state: State, lease: Lease, ctx: Context): void {
  *
  * @param last the position of the key's last change so far
  */
-function storeChange(state: State, position: Position, change: Change, last: Position | null): void {
+function storeChange(state: State, position: Position, change: KeyWrite, last: Position | null): void {
   let bytes = estimateRowBytes(position, change) + estimatePointerBytes(position, change)
   if (last !== null) {
-    const replaced = state.changes.get(last) as Change
+    const replaced = state.changes.get(last) as KeyWrite
     if (replaced.by === change.by) bytes -= estimatePointerBytes(last, replaced)
     else charge(state, replaced.by, -estimatePointerBytes(last, replaced))
   }
@@ -74,7 +74,8 @@ export class Revision {
     const position = keys.get(key)
     const before = position === undefined ? undefined : changes.get(position)
     const previous = position ?? deleted.get(key) ?? null
-    const [createRevision, version] = [before?.createRevision ?? this.#number, (before?.version ?? 0) + 1]
+    const createRevision = before?.createRevision ?? this.#number
+const version = (before?.version ?? 0) + 1
     keys.set(key, this.#record({ key, value: packValue(value), createRevision, version, lease, previous }))
     if (before === undefined) deleted.delete(key)
     moveKey(this.#state, this.#ctx, key, before?.lease ?? null, lease)
@@ -87,13 +88,13 @@ export class Revision {
     this.#ctx.allowGrowth()
     const { keys, deleted } = this.#state
     const previous = keys.get(key) as Position
-    const { lease } = findKey(this.#state, key) as Change
+    const { lease } = findKey(this.#state, key) as KeyWrite
     deleted.set(key, this.#record({ key, value: null, createRevision: 0, version: 0, lease: null, previous }))
     keys.delete(key)
     moveKey(this.#state, this.#ctx, key, lease, null)
   }
 
-  #record(change: Omit<Change, 'timeMs' | 'by'>): Position {
+  #record(change: Omit<KeyWrite, 'timeMs' | 'by'>): Position {
     const state = this.#state
     const position = positionAt(this.#number, this.#count++)
     const signed = Object.assign(change, { timeMs: Math.round(this.#ctx.timeOfDay), by: this.#by })
@@ -113,7 +114,7 @@ export class Revision {
 export function insertKey(
   state: State,
   ctx: Context,
-  put: Omit<Change, 'value' | 'previous' | 'timeMs'> & { readonly value: Uint8Array },
+  put: Omit<KeyWrite, 'value' | 'previous' | 'timeMs'> & { readonly value: Uint8Array },
   revision: number,
   place: number,
 ): void {

@@ -10,7 +10,7 @@ import { readHistory } from './reads.ts'
 import { defaultSettings, type Settings } from './settings.ts'
 import type { PutInput } from './single-keys.ts'
 import { type Caller, initialState, oneKey, withPrefix } from './state.ts'
-import { type Comparison, type Operation, only } from './transactions.ts'
+import { type Comparison, type TransactionStep, only } from './transactions.ts'
 
 const test = suite('the machine of the store')
 
@@ -39,7 +39,7 @@ class Stage extends MachineStage<typeof store> {
     })
   }
 
-  run(operation: Operation, caller = ann) {
+  run(operation: TransactionStep, caller = ann) {
     return this.submit.transact({ ...only(operation), caller })
   }
 

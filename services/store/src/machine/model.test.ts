@@ -8,7 +8,7 @@ import { store } from './machine.ts'
 import { estimateLeaseBytes } from './quotas.ts'
 import { type KeyValue, type Pausable, type RangeQuery, ReadBudget, readRange } from './reads.ts'
 import { contains, type KeyRange, oneKey, positionAt, type StoreState, withPrefix } from './state.ts'
-import { type Operation, type OperationResult, readResult, type Transaction } from './transactions.ts'
+import { type TransactionStep, type OperationResult, readResult, type Transaction } from './transactions.ts'
 
 const test = suite('the store against a naive model')
 
@@ -65,7 +65,7 @@ class Model {
     const before = this.past.at(-1) as Keys
     const keys = new Map(before)
     let { revision } = this
-    const perform = (each: Operation): unknown => {
+    const perform = (each: TransactionStep): unknown => {
       if (each.type === 'range')
         return [
           revision,
@@ -153,7 +153,7 @@ class Dice {
   }
 
   transaction(state: StoreState, depth = 0): Transaction {
-    const operation = (): Operation => {
+    const operation = (): TransactionStep => {
       const kind = this.below(depth < 2 ? 8 : 7)
       if (kind === 7) return { type: 'transaction', ...this.transaction(state, depth + 1) }
       if (kind === 6) return { type: 'delete', range: this.range(), withPrevious: true }

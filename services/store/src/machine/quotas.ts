@@ -4,7 +4,7 @@ import { estimateRowBytes, estimateTimerBytes, shareMemory } from '@quorate/core
 import { defaultSettings, type Settings } from './settings.ts'
 import {
   type Caller,
-  type Change,
+  type KeyWrite,
   type Lease,
   leaseKey,
   leaseTimer,
@@ -18,7 +18,7 @@ import {
 const fractions = { store: 2 / 3, client: 1 / 4 }
 
 /** Returns the memory of the rows that point to the last change of a key. Its author pays for them. */
-export const estimatePointerBytes = (position: Position, { key, lease }: Change): number =>
+export const estimatePointerBytes = (position: Position, { key, lease }: KeyWrite): number =>
   estimateRowBytes(key, position) + (lease === null ? 0 : estimateRowBytes(leaseKey(lease) + key, null))
 
 /** Returns the memory of a lease and its timer. */

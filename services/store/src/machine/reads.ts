@@ -3,7 +3,7 @@
 
 import { sizeOfChange } from './changes.ts'
 import {
-  type Change,
+  type KeyWrite,
   contains,
   type Key,
   type KeyRange,
@@ -35,7 +35,7 @@ const applied = 'If the request has changes, they were applied'
 const sortedMax = 100_000
 
 /** A change with its revision. */
-export interface Version extends Change {
+export interface Version extends KeyWrite {
   readonly value: Uint8Array | null
   readonly modRevision: number
 }
@@ -49,7 +49,7 @@ export const exists = (version: Version | undefined): version is KeyValue =>
   version !== undefined && version.value !== null
 
 /** Lists the fields, because a spread with further fields takes V8 many times as long. */
-export function toVersion(change: Change, position: Position): Version {
+export function toVersion(change: KeyWrite, position: Position): Version {
   const { key, createRevision, version, lease, previous, timeMs, by } = change
   const value = unpackValue(change.value)
   return {
@@ -75,7 +75,7 @@ export function readVersion(
 }
 
 /** Returns the key as it was before a change; `undefined` if it did not exist. */
-export function readPrevious(state: StoreState, { previous }: Change): KeyValue | undefined {
+export function readPrevious(state: StoreState, { previous }: KeyWrite): KeyValue | undefined {
   const version = readVersion(state, previous)
   return exists(version) ? version : undefined
 }
@@ -209,7 +209,7 @@ export class ReadBudget {
   }
 
   /** Returns false, and takes nothing, if the key does not fit. The first key always fits. */
-  tryTake(found: Change, withValue = true): boolean {
+  tryTake(found: KeyWrite, withValue = true): boolean {
     const bytes = sizeOfChange(withValue ? found : { key: found.key, value: null })
     if (this.#bytes > 0 && this.#bytes + bytes > this.#bytesMax) return false
     this.#bytes += bytes

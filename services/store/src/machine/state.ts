@@ -78,7 +78,7 @@ export const unpackValue = <Other>(value: string | Other): Uint8Array | Other =>
   typeof value === 'string' ? keyBytes(value) : value
 
 /** A put or a deletion. */
-export interface Change {
+export interface KeyWrite {
   readonly key: Key
   /** From `packValue`; `null` for a deletion. */
   readonly value: Uint8Array | string | null
@@ -132,7 +132,7 @@ export function initialState() {
     bytes: 0,
     /** True if an operator has raised the alarm, although the quota may not be reached. */
     isAlarmRaised: false,
-    changes: new Table<Change>(),
+    changes: new Table<KeyWrite>(),
     /** The last change of each key that exists. */
     keys: new Table<Position>(),
     /** The last change of each deleted key, until it is compacted. */

@@ -23,7 +23,7 @@ import {
 import { touchedBytesMax } from './settings.ts'
 import {
   type Caller,
-  type Change,
+  type KeyWrite,
   isOneKey,
   type Key,
   type KeyRange,
@@ -54,7 +54,7 @@ export interface Put {
   readonly withPrevious?: boolean
 }
 
-export type Operation =
+export type TransactionStep =
   | Put
   | { readonly type: 'delete'; readonly range: KeyRange; readonly withPrevious?: boolean }
   | ({ readonly type: 'range' } & RangeQuery)
@@ -64,8 +64,8 @@ export interface Transaction {
   /** All comparisons see the state before the outermost transaction. */
   readonly comparisons: readonly Comparison[]
   /** Runs if all comparisons hold. Each operation sees the changes of those before it. */
-  readonly success: readonly Operation[]
-  readonly failure: readonly Operation[]
+  readonly success: readonly TransactionStep[]
+  readonly failure: readonly TransactionStep[]
 }
 
 /** The branch that ran. For each of its operations: the number of changed keys, or the branch of a nested transaction. */
@@ -79,7 +79,7 @@ export interface TransactionOutcome extends Branch {
   readonly base: number
 }
 
-export const only = (operation: Operation): Transaction => ({
+export const only = (operation: TransactionStep): Transaction => ({
   comparisons: [],
   success: [operation],
   failure: [],
@@ -92,7 +92,7 @@ export function* nested(transaction: Transaction): Generator<Transaction> {
     if (each.type === 'transaction') yield* nested(each)
 }
 
-type Step = Exclude<Operation, Transaction>
+type Step = Exclude<TransactionStep, Transaction>
 
 interface Plan {
   readonly succeeded: boolean
@@ -197,7 +197,7 @@ export function transact(state: State, input: TransactionInput, ctx: Context): T
     const { key, value, lease } = step
     // An earlier operation may have deleted the key, or with it an implicit lease.
     checkPut(state, step, input.caller)
-    const old = findKey(state, key) as Change
+    const old = findKey(state, key) as KeyWrite
     revision.put(
       key,
       value === 'keep' ? (unpackValue(old.value) as Uint8Array) : value,
@@ -261,7 +261,8 @@ export function* readResult(
   const { base } = outcome
   const budget = new ReadBudget(state, responseBytesMax)
   // The response to a plain put or deletion needs no history.
-  let [changed, oldest] = [0, Number.POSITIVE_INFINITY]
+  let changed = 0
+let oldest = Number.POSITIVE_INFINITY
   const revision = (): number => (changed === 0 ? base : base + 1)
   function* readChanged(count: number, withPrevious = false): Iterable<KeyValue> {
     const from = positionAt(base + 1, changed)

@@ -93,7 +93,8 @@ function checkAfter(state: StoreState, after: number | undefined): void {
 /** Returns some keys, and the key at which the next part starts. Only the last part can be empty. */
 function readPart(state: StoreState, selection: KeySelection): { puts: KeyChange[]; next: Key | null } {
   const puts: KeyChange[] = []
-  let [bytes, steps] = [0, 0]
+  let bytes = 0
+let steps = 0
   for (const found of scanKeys(state, selection)) {
     steps += 1
     if (found === undefined) continue

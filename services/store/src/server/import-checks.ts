@@ -16,7 +16,7 @@ import {
 import type { Pausable } from '../machine/reads.ts'
 import {
   type Caller,
-  type Change,
+  type KeyWrite,
   contains,
   type KeyRange,
   leaseKey,
@@ -74,7 +74,7 @@ function estimateGrowth({ keys, leases, bytes, keyBytes }: Growth, author: strin
     timeMs: 0,
     by: author,
   }
-  const estimate = (value: Change['value']): number => estimateKeyBytes(importedPosition, { ...put, value })
+  const estimate = (value: KeyWrite['value']): number => estimateKeyBytes(importedPosition, { ...put, value })
   const longValues = Math.min(keys, Math.floor(Math.max(0, bytes - keyBytes) / shortValueBytesMax))
   // `bytes` has each key once. But the rows that point to its change have it, too.
   const contents = bytes + (lease === null ? 1 : 2) * keyBytes
@@ -90,7 +90,7 @@ function estimateGrowth({ keys, leases, bytes, keyBytes }: Growth, author: strin
 /** As long as the position of an imported key. A put has a shorter one, but may also point to an earlier change. */
 const importedPosition = '0'.repeat(32)
 
-const estimateKeyBytes = (position: Position, change: Change): number =>
+const estimateKeyBytes = (position: Position, change: KeyWrite): number =>
   estimateRowBytes(position, change) + estimatePointerBytes(position, change)
 
 /** Returns the size of the store without its history, and without a range of keys. */
@@ -102,7 +102,7 @@ function* measureKept({ keys, changes, leases }: StoreState, { from, below }: Ke
   }
   for (const range of [{ below: from }, ...(below === undefined ? [] : [{ from: below }])])
     for (const [, position] of keys.range(range)) {
-      bytes += estimateKeyBytes(position, changes.get(position) as Change)
+      bytes += estimateKeyBytes(position, changes.get(position) as KeyWrite)
       yield
     }
   return bytes

@@ -190,7 +190,9 @@ function check(
   node: StoreNode,
 ): { isChange: boolean; isLarge: boolean } {
   const scope = identity.prefixes === null ? null : new KeyScope(identity)
-  let [isChange, isLarge, keys] = [false, false, 0]
+  let isChange = false
+let isLarge = false
+let keys = 0
   let keptBytes = 0
   for (const { comparisons, success, failure } of nested(transaction))
     for (const each of [...comparisons, ...success, ...failure]) {

@@ -3,7 +3,7 @@
 import type { KeyChange } from '@quorate/client'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
-import { asJson, type Change } from '../../../../test/support/store-visitor.ts'
+import { asJson, type WatchedChange } from '../../../../test/support/store-visitor.ts'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
 import type { StoreReplica } from '../machine/machine.ts'
 import { type Context, openNodes } from './three-nodes.test-support.ts'
@@ -22,8 +22,8 @@ function openStream(url: string, input: object = {}): Promise<Response> {
 }
 
 /** Returns all changes up to a revision of the store. */
-async function changesTo(watched: AsyncIterable<Change>, revision: number): Promise<Change[]> {
-  const seen: Change[] = []
+async function changesTo(watched: AsyncIterable<WatchedChange>, revision: number): Promise<WatchedChange[]> {
+  const seen: WatchedChange[] = []
   for await (const change of watched) {
     if (change.change !== 'current') seen.push(change)
     else if ((change.data.revision ?? 0) >= revision) break

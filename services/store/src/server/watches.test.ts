@@ -8,7 +8,7 @@ import { equal, is } from 'uvu/assert'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
 import type { store } from '../machine/machine.ts'
 import { oneKey, withPrefix } from '../machine/state.ts'
-import type { Operation } from '../machine/transactions.ts'
+import type { TransactionStep } from '../machine/transactions.ts'
 import { storeService } from './service.ts'
 import { patient } from './three-nodes.test-support.ts'
 import { Watches } from './watches.ts'
@@ -26,10 +26,10 @@ test.before.each(async () => {
 })
 test.after.each(() => node.close())
 
-const put = (key: string): Operation => ({ type: 'put', key, value: Buffer.from('x'), lease: null })
-const remove = (key: string): Operation => ({ type: 'delete', range: oneKey(key) })
+const put = (key: string): TransactionStep => ({ type: 'put', key, value: Buffer.from('x'), lease: null })
+const remove = (key: string): TransactionStep => ({ type: 'delete', range: oneKey(key) })
 
-async function transact(...success: Operation[]): Promise<void> {
+async function transact(...success: TransactionStep[]): Promise<void> {
   await node.replica.submit.transact({ comparisons: [], success, failure: [], caller })
   await turn()
 }

@@ -9,7 +9,7 @@ import { sizeOfChange } from '../machine/changes.ts'
 import type { store } from '../machine/machine.ts'
 import { type KeyValue, readPrevious, toVersion, type Version } from '../machine/reads.ts'
 import {
-  type Change,
+  type KeyWrite,
   contains,
   type Key,
   type KeyRange,
@@ -244,18 +244,18 @@ export class Watch {
  */
 function readBefore(
   state: StoreState,
-  change: Change,
+  change: KeyWrite,
   position: Position,
   known: Map<Position, KeyValue | undefined>,
 ): KeyValue | undefined {
   const start = positionAt(revisionAt(position))
   let first = change
   while (first.previous !== null && first.previous >= start && !known.has(first.previous))
-    first = state.changes.get(first.previous) as Change
+    first = state.changes.get(first.previous) as KeyWrite
   const { previous } = first
   const before = previous !== null && previous >= start ? known.get(previous) : readPrevious(state, first)
   known.set(position, before)
   return before
 }
 
-const sizeOf = ({ key, value }: Change): number => 50 + key.length + (value?.length ?? 0)
+const sizeOf = ({ key, value }: KeyWrite): number => 50 + key.length + (value?.length ?? 0)

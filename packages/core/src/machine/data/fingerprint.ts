@@ -73,7 +73,10 @@ function addText(kind: string, text: string): void {
 function ofObject(value: object): number {
   const known = remembered.get(value)
   if (known !== undefined) return known
-  const [lowBefore, highBefore, visitedBefore, changeableBefore] = [low, high, visited, changeable]
+  const lowBefore = low
+const highBefore = high
+const visitedBefore = visited
+const changeableBefore = changeable
   addObject(value)
   const fingerprint = finished()
   low = lowBefore

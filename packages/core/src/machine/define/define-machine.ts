@@ -419,7 +419,8 @@ function checkFunctions(
   settings: Machine['settings'],
 ): MachineFunctions {
   const { name, initial, reducers, onMembership, migrate } = definition
-  const [timers, effects] = [definition.timers ?? {}, definition.effects ?? {}]
+  const timers = definition.timers ?? {}
+const effects = definition.effects ?? {}
   if (typeof initial !== 'function')
     badOption(`machine '${name}' needs initial(), which returns the first state`)
   if (typeof reducers !== 'object' || reducers === null)

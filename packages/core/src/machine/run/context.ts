@@ -376,9 +376,13 @@ export class EntryContext implements Context {
   /** Returns a function that undoes all later changes of timers, effects, metadata and events. */
   mark(): () => void {
     const { events } = this
-    const [timers, effects, metadata] = [this.timers.journal, this.effects.journal, this.metadata.journal]
+    const timers = this.timers.journal
+const effects = this.effects.journal
+const metadata = this.metadata.journal
     const metadataThen = metadata.changeCount
-    const [timersThen, effectsThen, eventsThen] = [timers.changeCount, effects.changeCount, events.length]
+    const timersThen = timers.changeCount
+const effectsThen = effects.changeCount
+const eventsThen = events.length
     return () => {
       timers.rollback(timersThen)
       effects.rollback(effectsThen)

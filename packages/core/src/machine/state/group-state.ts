@@ -206,7 +206,8 @@ function saveSession(
   )
   const placesOf = (kind: symbol) =>
     responses.flatMap((response, place) => (response === kind ? [place] : []))
-  const [failures, uncalled] = [placesOf(failedResponse), placesOf(notCalled)]
+  const failures = placesOf(failedResponse)
+const uncalled = placesOf(notCalled)
   const saved = [
     nodeid,
     pid,

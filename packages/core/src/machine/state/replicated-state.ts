@@ -262,7 +262,8 @@ export class ReplicatedState<State = unknown> {
   }
 
   #applyMigrated(migration: Migration, index: Index, body: EntryBody, own: Incarnation): Applied {
-    const [group, application] = [this.#group, this.#application]
+    const group = this.#group
+const application = this.#application
     this.#group = migration.group
     this.#application = migration.application
     try {

@@ -269,7 +269,8 @@ export class Timers {
   }
 
   #change(key: string, timer: Timer | undefined): void {
-    const [before, scheduled] = [this.#byKey.get(key), this.scheduled]
+    const before = this.#byKey.get(key)
+const scheduled = this.scheduled
     this.journal.note(() => {
       this.#set(key, before)
       this.scheduled = scheduled

@@ -133,7 +133,9 @@ export class TableTree {
   }
 
   clear(log: ChangeLog): void {
-    const [tree, indexes, restore] = [this.#tree, this.#indexes, this.#restorer()]
+    const tree = this.#tree
+const indexes = this.#indexes
+const restore = this.#restorer()
     log.note(() => {
       this.#tree = tree
       this.#indexes = indexes
@@ -229,7 +231,8 @@ export class TableTree {
 
   /** Returns whether both trees have this key, with equal values. */
   hasEqual(other: TableTree, key: string): boolean {
-    const [own, others] = [this.#tree.get(key), other.#tree.get(key)]
+    const own = this.#tree.get(key)
+const others = other.#tree.get(key)
     return own !== undefined && others !== undefined && (own === others || isEqual(own, others))
   }
 

@@ -43,7 +43,8 @@ export class Reporter {
   update(): void {
     const { clock, present, known, submit } = this.#options
     if (this.#ended) return
-    const [report, last] = [present(), this.#inFlight ?? known()]
+    const report = present()
+const last = this.#inFlight ?? known()
     if (
       report.failureDetectionMs === last.failureDetectionMs &&
       report.isStopping === last.isStopping &&

@@ -143,7 +143,8 @@ export function upTo(stored: Stored, index: Index): Stored {
   const newest = start.index + entries.length
   if (index < oldest) badOption(`index ${index} is too old: the oldest state available is ${oldest}`)
   if (index > newest) badOption(`index ${index} is beyond the log: its last entry is ${newest}`)
-  const [certain, commit] = [Math.min(record.certain, index), Math.min(record.commit, index)]
+  const certain = Math.min(record.certain, index)
+const commit = Math.min(record.commit, index)
   const digest = (record.digest?.index ?? 0) <= index ? record.digest : null
   return {
     ...stored,

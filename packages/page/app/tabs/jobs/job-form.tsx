@@ -537,7 +537,8 @@ const Fold = ({
 )
 
 function MoreFields({ draft }: { readonly draft: Draft }): JSX.Element {
-  const [tags, users] = [useLabels('tag'), useLabels('user')]
+  const tags = useLabels('tag')
+const users = useLabels('user')
   const isCommand = draft.work === 'command'
   return (
     <>

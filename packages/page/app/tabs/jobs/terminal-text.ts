@@ -28,7 +28,8 @@ export function splitOutput(output: string, search: string): Piece[] {
   const parts = Anser.ansiToJson(cleaned, { remove_empty: true })
   const matches = findMatches(parts.map(({ content }) => content).join(''), search)
   const pieces: Piece[] = []
-  let [position, next] = [0, 0]
+  let position = 0
+let next = 0
   for (const { content, fg, bg, decorations } of parts)
     for (let rest = content; rest !== ''; ) {
       const [start, end] = matches[next] ?? [Number.POSITIVE_INFINITY, 0]

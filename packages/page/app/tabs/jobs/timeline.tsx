@@ -13,7 +13,8 @@ import { JobTools, Select } from './job-tools.tsx'
 import { durationOf } from './runs.tsx'
 import { ticksOf } from './ticks.ts'
 
-const [minuteMs, hourMs] = [60_000, 3_600_000]
+const minuteMs = 60_000
+const hourMs = 3_600_000
 const spans = {
   minutes: 10 * minuteMs,
   hour: hourMs,

@@ -20,8 +20,10 @@ export function NodeGraph({ status: { nodes, leader, quorum } }: { readonly stat
   const links = placed.flatMap((a, place) =>
     placed.slice(place + 1).map((b) => ({ a, b, link: linkOf(a, b) })),
   )
-  const [xs, ys] = [placed.map(({ x }) => x), placed.map(({ y }) => y)]
-  const [left, top] = [Math.min(...xs) - margin, Math.min(...ys) - margin]
+  const xs = placed.map(({ x }) => x)
+const ys = placed.map(({ y }) => y)
+  const left = Math.min(...xs) - margin
+const top = Math.min(...ys) - margin
   const box = [left, top, Math.max(...xs) + margin - left, Math.max(...ys) + margin - top]
   return (
     <svg class="drawing" viewBox={box.join(' ')} role="img" aria-label={describe(links)}>

@@ -228,7 +228,8 @@ function closeConnectionsAtEnd(
   { openCalls }: AppOptions,
 ): void {
   const { server } = app
-  let [isEnding, hasLingered] = [false, false]
+  let isEnding = false
+let hasLingered = false
   /** Connections without any request. Node.js does not count them as idle. */
   const unused = new Set<Socket>()
   server.on('connection', (socket: Socket) => {

@@ -79,7 +79,8 @@ function listPending<Pending extends { readonly key: string; readonly bytes: num
   show: (pending: Pending) => Item,
 ): MachineList<Item> {
   const items: Item[] = []
-  let [examined, decodedBytes] = [0, 0]
+  let examined = 0
+let decodedBytes = 0
   for (const pending of all) {
     if (++examined > examinedMax) return { items, isCut: true }
     if (!pending.key.includes(search)) continue

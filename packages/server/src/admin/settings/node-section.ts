@@ -84,7 +84,8 @@ export class NodeSection implements Section {
     const name = `${this.#prefix}${property}${entry === undefined ? '' : `.${entry}`}`
     const whole = this.#values.read()[property]
     const found = entry === undefined ? whole : new Map(Object.entries(whole as Values)).get(entry)
-    const [key, value] = [map.prefix + name, (found ?? null) as SettingValue | null]
+    const key = map.prefix + name
+const value = (found ?? null) as SettingValue | null
     const isSet = map.get(key) !== undefined && !this.problems.some((problem) => problem.key === key)
     const source = isSet || value !== initial ? 'map' : 'default'
     const node = replica.status.self.nodeid
@@ -108,10 +109,12 @@ export class NodeSection implements Section {
   }
 
   #recordChanges(): void {
-    const [old, values] = [this.#recorded, this.#listValues()]
+    const old = this.#recorded
+const values = this.#listValues()
     this.#recorded = values
     for (const name of new Set([...old.keys(), ...values.keys()])) {
-      const [before, value] = [old.get(name) ?? null, values.get(name) ?? null]
+      const before = old.get(name) ?? null
+const value = values.get(name) ?? null
       if (value !== before) recordChange(this.#host, { name, scope: 'node', value }, before)
     }
   }

@@ -44,7 +44,8 @@ export function recordReplica(
   })
   // A node hands over while it closes, so these events must outlive the others.
   followHandOvers(replica, record)
-  const [describeView, describeVoters] = [followViews(replica), followVoters()]
+  const describeView = followViews(replica)
+const describeVoters = followVoters()
   const ends = [
     replica.on('view', (view) => {
       for (const event of describeView(view)) record(event)

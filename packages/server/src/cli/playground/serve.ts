@@ -85,7 +85,8 @@ function addRoutes(app: Routes, token: string, playground: () => Playground): vo
   const querystring = z.object({ token: z.string().default(''), slow: z.stringbool().default(false) })
   const guarded = {
     async preHandler({ query }: { readonly query: unknown }): Promise<void> {
-      const [given, own] = [Buffer.from((query as { readonly token: string }).token), Buffer.from(token)]
+      const given = Buffer.from((query as { readonly token: string }).token)
+const own = Buffer.from(token)
       if (given.length !== own.length || !timingSafeEqual(given, own))
         throw new RequestError(401, 'unauthorized', 'Open the address that the playground has printed')
     },

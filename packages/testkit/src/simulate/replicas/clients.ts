@@ -14,14 +14,14 @@ import {
 } from '@quorate/core/simulation'
 import { commandsOf } from '@quorate/core/tools'
 import { show } from '../../checker/explain.ts'
-import { type Model, type Operation, unknownOutput } from '../../checker/history.ts'
+import { type Model, type RecordedOperation, unknownOutput } from '../../checker/history.ts'
 import { violationInOrder } from '../../checker/known-order.ts'
 import type { CommandCounts } from '../command-counts.ts'
 import { Random } from '../world/random.ts'
 import { bad } from './check-options.ts'
 import type { Group, Workload } from './group.ts'
 import type { Generation } from './invariants/generations.ts'
-import type { Outcome, Replica, Submitted } from './replica.ts'
+import type { SubmitResult, Replica, Submitted } from './replica.ts'
 import { Violation } from './violation.ts'
 
 /** A command, with its caller if it has one, or the name that the client gave to a read. */
@@ -157,21 +157,21 @@ interface Asker extends Pick<Version, 'view' | 'path'> {
   readonly caller?: Caller
 }
 
-type Invoked = Pick<Operation<SimulatedInput, unknown>, 'client' | 'input' | 'invokedAt'>
+type Invoked = Pick<RecordedOperation<SimulatedInput, unknown>, 'client' | 'input' | 'invokedAt'>
 
 type OnResponse = (response: { readonly result: unknown } | { readonly rejection: Rejection }) => void
 
 interface Command {
   readonly origin: Incarnation
   readonly submitted: Submitted
-  operation: Operation<SimulatedInput, unknown>
+  operation: RecordedOperation<SimulatedInput, unknown>
 }
 
 /** An operation with its place in the log. At one index, commands are ordered by their numbers, and reads follow. */
 interface Placed {
   readonly index: Index
   readonly number: number
-  readonly operation: Operation<SimulatedInput, unknown>
+  readonly operation: RecordedOperation<SimulatedInput, unknown>
 }
 
 const afterCommands = Number.MAX_SAFE_INTEGER
@@ -430,7 +430,7 @@ export class ClientsWorkload implements Workload {
     return { client: nodeid, input, invokedAt: ++this.#group.instant }
   }
 
-  #respond(replica: Replica, command: Command, outcome: Outcome): void {
+  #respond(replica: Replica, command: Command, outcome: SubmitResult): void {
     if (!isStored(outcome)) {
       this.#group.census.count(
         outcome.type === 'other-version' ? 'rejected for its version' : 'outcome unknown',
@@ -457,9 +457,9 @@ export class ClientsWorkload implements Workload {
   }
 }
 
-type StoredOutcome = Extract<Outcome, { type: 'result' | 'rejected' }>
+type StoredOutcome = Extract<SubmitResult, { type: 'result' | 'rejected' }>
 
-const isStored = (outcome: Outcome): outcome is StoredOutcome =>
+const isStored = (outcome: SubmitResult): outcome is StoredOutcome =>
   outcome.type === 'result' || outcome.type === 'rejected'
 
 type CommandsBody = Extract<EntryBody, { type: 'commands' }>

@@ -17,7 +17,7 @@ import type { Generation } from './invariants/generations.ts'
 import type { CommandName } from './invariants/responses.ts'
 import { type Played, play, type SeedOptions } from './play.ts'
 import { applyRemote, RemoteClients, type RemoteCommand, type RemoteState } from './remote-clients.ts'
-import type { Outcome, Replica } from './replica.ts'
+import type { SubmitResult, Replica } from './replica.ts'
 import { drawSetting, type SettingChoice } from './setting.ts'
 import { TimePhase } from './time-phase.ts'
 import { HoldCheckingState, HoldingOperator } from './upgrade-hold.ts'
@@ -136,7 +136,7 @@ export class TestWorkload implements Workload {
     )
   }
 
-  #onResponse(replica: Replica, name: CommandName, invokedAt: number, outcome: Outcome): void {
+  #onResponse(replica: Replica, name: CommandName, invokedAt: number, outcome: SubmitResult): void {
     if (outcome.type === 'unknown') {
       this.#group.census.count('outcome unknown')
       return

@@ -5,7 +5,7 @@ import type { Context } from '@quorate/core'
 import { type KeyedInput, keyedCommand } from '@quorate/core/simulation'
 import type { Random } from '../world/random.ts'
 import type { Group } from './group.ts'
-import type { Outcome, Replica } from './replica.ts'
+import type { SubmitResult, Replica } from './replica.ts'
 import { Violation } from './violation.ts'
 
 export interface RemoteCommand {
@@ -98,7 +98,7 @@ export class RemoteClients {
     })
   }
 
-  #check({ client, sequence }: RemoteCommand, outcome: Outcome): void {
+  #check({ client, sequence }: RemoteCommand, outcome: SubmitResult): void {
     const { census } = this.#group
     if (outcome.type === 'rejected') census.count('remote command: late copy rejected')
     else if (outcome.type === 'result' && outcome.result === sequence) census.count('remote command: result')

@@ -94,7 +94,7 @@ export class Replica implements Subject, LoopListener {
     return this.#commands.size + this.#reads.size
   }
 
-  submit(name: string, variants: readonly InputVariant[], respond: (outcome: Outcome) => void): Submitted {
+  submit(name: string, variants: readonly InputVariant[], respond: (outcome: SubmitResult) => void): Submitted {
     const request = ++this.#lastRequest
     const command: Command = { respond, number: undefined }
     this.#commands.set(request, command)
@@ -184,7 +184,7 @@ export class Replica implements Subject, LoopListener {
   }
 
   /** Responses can be repeated. Only the first one counts. */
-  #respond(number: number, outcome: Outcome): void {
+  #respond(number: number, outcome: SubmitResult): void {
     for (const [request, command] of this.#commands) {
       if (command.number !== number) continue
       this.#commands.delete(request)
@@ -249,7 +249,7 @@ function isTooOld(cause: unknown): boolean {
 }
 
 /** `unknown` means that the session of the command has ended. */
-export type Outcome = CommandOutcome | { readonly type: 'unknown' }
+export type SubmitResult = CommandOutcome | { readonly type: 'unknown' }
 
 export interface Submitted {
   /** Number of the command in its session; `undefined` until the command is sent. */
@@ -257,7 +257,7 @@ export interface Submitted {
 }
 
 interface Command extends Submitted {
-  readonly respond: (outcome: Outcome) => void
+  readonly respond: (outcome: SubmitResult) => void
   number: number | undefined
 }
 

@@ -114,7 +114,8 @@ export function followRun(first: Run, from: number): Feed<z.input<typeof progres
   const find = ({ runs }: ReadonlyJobsState): Run | undefined => runs.get(runKey(first.id))
   /** Last known record of the run, because the run may be deleted at any time. */
   let last = first
-  let [position, hasEnded] = [from, false]
+  let position = from
+let hasEnded = false
   return (state, since) => {
     const run = find(state)
     const values: z.input<typeof progress>[] = []

@@ -46,7 +46,8 @@ export const scheduleQueries = {
     run: ({ fromMs = Date.now() - hourMs, untilMs = Date.now() + hourMs, limit, text }, call) =>
       call.read(async (state) => {
         const { nodes } = state
-        const [scope, isFound] = [call.scope('jobs'), containing(text)]
+        const scope = call.scope('jobs')
+const isFound = containing(text)
         const isSelected = (job: string): boolean => scope.has(job) && isFound(job)
         const handler = label.handler('')
         const isShown = (each: string): boolean =>

@@ -71,7 +71,8 @@ export const requestCommands = {
       checkOwner(call.identity, input.session)
       const asked = await call.submit.acquire(input)
       if (asked.status === 'deadlock') {
-        const [{ steps, length }, scope] = [asked.cycle, call.scope('locks')]
+        const { steps, length } = asked.cycle
+const scope = call.scope('locks')
         rejectDeadlock({ steps: steps.filter(({ lock }) => scope.has(lock)), length })
       }
       return asked.status === 'none' ? asked : waitWhile('waiting', input, call)
