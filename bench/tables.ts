@@ -3,7 +3,7 @@
 
 import { closeSync, openSync, readSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
-import { ChunkDecoder } from '@quorate/core/simulation'
+import { ChunkDecoder } from '@quorate/core/internal/simulation'
 import type { Bench, Row } from '../scripts/bench/bench.ts'
 import { temporaryFolder } from '../scripts/temporary-folder.ts'
 import { row } from './support/figures.ts'

@@ -1,6 +1,6 @@
 // `npm run bench -- NAME`: measures, prints a table, and compares the figures with the goals.
 
-import { createCli, main, Option, positiveNumber, UsageError } from '@quorate/server/command-line'
+import { createCli, main, Option, positiveNumber, UsageError } from '@quorate/server/internal/command-line'
 import { clusterUnavailable } from '@quorate/testkit'
 import { benchNames, type JudgedRow, loadBench, missedGoals, readGoals, withGoals } from './bench/bench.ts'
 import { formatTable, formatVersions, hostVersions } from './bench/table.ts'

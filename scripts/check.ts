@@ -1,6 +1,6 @@
 // `npm run check`: runs the tests of scripts/checks, except the long ones.
 
-import { createCli, main } from '@quorate/server/command-line'
+import { createCli, main } from '@quorate/server/internal/command-line'
 import { isCheck, selectTests } from './test/files.ts'
 import { runTests } from './test/run.ts'
 

@@ -2,7 +2,7 @@
 // reports.
 
 import { join } from 'node:path'
-import { createCli, main, UsageError } from '@quorate/server/command-line'
+import { createCli, main, UsageError } from '@quorate/server/internal/command-line'
 import { root } from './root.ts'
 import { temporaryFolder } from './temporary-folder.ts'
 import { noTests, selectTests } from './test/files.ts'

@@ -3,7 +3,7 @@
 import { spawnSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
-import { createCli, main } from '@quorate/server/command-line'
+import { createCli, main } from '@quorate/server/internal/command-line'
 import { generateReference } from './docs/reference.ts'
 import { buildSite, html, site, siteTool } from './docs/site.ts'
 import { root } from './root.ts'

@@ -2,7 +2,7 @@
 
 import { existsSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { createCli, main, UsageError } from '@quorate/server/command-line'
+import { createCli, main, UsageError } from '@quorate/server/internal/command-line'
 import { installUnpublished } from './checks/packages/tarballs.ts'
 
 const packages = ['core', 'cpg-transport', 'cmap-config', 'storage']

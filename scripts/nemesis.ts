@@ -9,7 +9,7 @@ import {
   positiveNumber,
   UsageError,
   wholeNumber,
-} from '@quorate/server/command-line'
+} from '@quorate/server/internal/command-line'
 import { clusterUnavailable, runNemesis } from '@quorate/testkit'
 import { all } from '../test/nemesis/all/workload.ts'
 import { startBalancer } from '../test/nemesis/balancer.ts'

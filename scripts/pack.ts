@@ -1,7 +1,7 @@
 // `npm run pack`: the packages as tarballs, for hosts without a clone.
 
 import { resolve } from 'node:path'
-import { createCli, main } from '@quorate/server/command-line'
+import { createCli, main } from '@quorate/server/internal/command-line'
 import { packUnpublished } from './checks/packages/tarballs.ts'
 
 const cli = createCli(

@@ -1,7 +1,7 @@
 // `npm run package:deb`: the program `quorate` as a Debian package, for hosts without a clone.
 
 import { resolve } from 'node:path'
-import { createCli, main } from '@quorate/server/command-line'
+import { createCli, main } from '@quorate/server/internal/command-line'
 import { buildDeb } from './build-deb.ts'
 import { installBuildTools } from './install-packages.ts'
 

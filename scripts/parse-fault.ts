@@ -1,4 +1,4 @@
-import { UsageError } from '@quorate/server/command-line'
+import { UsageError } from '@quorate/server/internal/command-line'
 
 /** Returns the parser of an option whose value must be one of `faults`. */
 export function faultParser<Fault extends string>(faults: readonly Fault[]): (text: string) => Fault {

@@ -5,7 +5,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
-import { createCli, main } from '@quorate/server/command-line'
+import { createCli, main } from '@quorate/server/internal/command-line'
 import { chromium, type Page } from 'playwright-core'
 
 const file = 'docs/images/playground.gif'

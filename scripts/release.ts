@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto'
 import { copyFileSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
-import { createCli, main, UsageError } from '@quorate/server/command-line'
+import { createCli, main, UsageError } from '@quorate/server/internal/command-line'
 import { buildDeb } from './build-deb.ts'
 import { packCopy } from './checks/packages/tarballs.ts'
 import { installBuildTools } from './install-packages.ts'

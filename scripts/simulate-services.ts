@@ -1,6 +1,6 @@
 // Plays seeds of services/quorate/simulation. It takes the options of `quorate-simulate`, and `--seeded-fault NAME`.
 
-import { simulateFile } from '@quorate/testkit/simulation'
+import { simulateFile } from '@quorate/testkit/internal/simulation'
 import { bundleWithFault } from './simulate/faulty-bundle.ts'
 
 const args = process.argv.slice(2)

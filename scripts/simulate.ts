@@ -1,8 +1,8 @@
 // `npm run simulate`: plays the protocol in simulated clusters with faults. Design: docs/simulation.md.
 
 import { availableParallelism } from 'node:os'
-import { createCli, main, Option, UsageError, wholeNumber } from '@quorate/server/command-line'
-import { simulateFile } from '@quorate/testkit/simulation'
+import { createCli, main, Option, UsageError, wholeNumber } from '@quorate/server/internal/command-line'
+import { simulateFile } from '@quorate/testkit/internal/simulation'
 import { seededFaultNames } from '../packages/core/seeded-faults/catalogue.ts'
 import { faultParser } from './parse-fault.ts'
 import { replay } from './simulate/replay.ts'

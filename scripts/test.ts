@@ -1,6 +1,6 @@
 // `npm test` and `npm run test:all`.
 
-import { createCli, main, UsageError } from '@quorate/server/command-line'
+import { createCli, main, UsageError } from '@quorate/server/internal/command-line'
 import { buildTools, hostTools, installCorosync, installPromtool } from './install-packages.ts'
 import { isCheck, needsCorosync, noTests, playsSample, selectTests } from './test/files.ts'
 import { runTests } from './test/run.ts'

@@ -7,7 +7,7 @@ import {
   encodeCommand,
   noBallot,
   ReplicatedState,
-} from '@quorate/core/simulation'
+} from '@quorate/core/internal/simulation'
 import { keyOf, type Seat, seatOf } from '../support/seats.ts'
 
 interface Span {

@@ -5,12 +5,9 @@ import { join } from 'node:path'
 import { test } from 'uvu'
 import { equal, ok } from 'uvu/assert'
 import { pathsBelow } from '../docs/markdown.ts'
-import { packageFolders, root } from '../root.ts'
+import { root } from '../root.ts'
 
 const read = (path: string): string => readFileSync(join(root, path), 'utf8')
-
-/** docs/compatibility.md calls these packages internal. */
-const internal = /corosync-ffi|page|privileged|quorate/
 
 /** Returns the names that a main entry point lists, each type with the word `type`. */
 const listExports = (folder: string): string[] =>
@@ -18,24 +15,16 @@ const listExports = (folder: string): string[] =>
     ([, type = '', names = '']) => (names.match(/\w[\w ]*\w/g) ?? []).map((name) => type + name),
   )
 
-test('each value of a main entry point appears as code in a guide or README', () => {
+test('each value of a public entry point appears as code in a guide or README', () => {
   const guides = pathsBelow('.', '.md').filter((path) => !/reference\/|CHANGELOG|CONTRIBUTING/.test(path))
   const code = guides.flatMap((path) => read(path).match(/^```.*?^```|`[^`\n]+`/gms) ?? [])
   const words = new Set(code.join().match(/\w+/g))
-  for (const folder of packageFolders.filter((each) => !internal.test(each))) {
-    equal(
-      read(`${folder}/src/index.ts`).match(/^export (?!type|\{).*/gm),
-      null,
-      `${folder} must list its values`,
-    )
-    const values = listExports(folder).filter((name) => !name.startsWith('type '))
-    ok(values.length > 0, folder)
-    equal(
-      values.filter((name) => !words.has(name)),
-      [],
-      folder,
-    )
-  }
+  const values = [...read('docs/reference/public-api.txt').matchAll(/^(\S+) (\w+)\n {2}value: /gm)]
+  ok(values.length > 0)
+  equal(
+    values.filter(([, , name = '']) => !words.has(name)).map(([, entryPoint, name]) => `${entryPoint} ${name}`),
+    [],
+  )
 })
 
 test("the server's main entry point has at most 40 names", () => {

@@ -1,17 +1,7 @@
 // Asks the compiler which public calls take a signal.
 
-import { readFileSync } from 'node:fs'
-import { basename, join } from 'node:path'
-import type { Node } from 'typescript/unstable/ast'
-import {
-  API,
-  type Checker,
-  type Symbol as Name,
-  SignatureKind,
-  SymbolFlags,
-  type Type,
-} from 'typescript/unstable/sync'
-import { packageFolders, root } from '../root.ts'
+import { type Checker, type Symbol as Name, SignatureKind, SymbolFlags, type Type } from 'typescript/unstable/sync'
+import { inspectPublicApi } from '../docs/public-api.ts'
 
 /** Names of calls, such as `JobClient.work`. */
 export interface SignalCalls {
@@ -21,39 +11,9 @@ export interface SignalCalls {
   readonly inOptions: Set<string>
 }
 
-/** Returns the source files of the entry points that docs/compatibility.md does not call internal. */
-function listEntryPoints(): string[] {
-  const page = readFileSync(join(root, 'docs/compatibility.md'), 'utf8')
-  const [internal] = /\*\*Internal exports.*?\n-/s.exec(page) as RegExpExecArray
-  return packageFolders.flatMap((folder) => {
-    const { name, exports } = JSON.parse(readFileSync(join(root, folder, 'package.json'), 'utf8'))
-    return Object.entries<Record<string, string>>(exports).flatMap(([path, { '@quorate/source': file }]) => {
-      const [, subpath] = path.split('/')
-      const names = [name, `/${subpath}`, `${basename(folder)}/${subpath}`, join(basename(folder), path)]
-      return file === undefined || names.some((each) => internal.includes(`\`${each}\``))
-        ? []
-        : join(root, folder, file)
-    })
-  })
-}
-
 /** Visits the exports of the public entry points, their members, and whatever their calls take and return. */
 export function findSignalCalls(): SignalCalls {
-  const api = new API({ cwd: root })
-  try {
-    const [project] = api.updateSnapshot({ openProjects: [join(root, 'tsconfig.json')] }).getProjects()
-    const { checker, program } = project as NonNullable<typeof project>
-    const modules = listEntryPoints().map(
-      (file) => checker.getSymbolAtLocation(program.getSourceFile(file) as Node) as Name,
-    )
-    const exports = modules.flatMap((module) => checker.getExportsOfModule(module))
-    return search(
-      checker,
-      exports.map((name) => (name.flags & SymbolFlags.Alias ? checker.getAliasedSymbol(name) : name)),
-    )
-  } finally {
-    api.close()
-  }
+  return inspectPublicApi((checker, exports) => search(checker, exports.map(({ symbol }) => symbol)))
 }
 
 const alternatives = (type: Type | undefined): readonly Type[] =>

@@ -4,7 +4,8 @@
 
 import { setImmediate } from 'node:timers/promises'
 import { connect, downloadBackup, JobClient, LockClient, StoreClient } from '@quorate/client'
-import { Nodes, pause, readBatches, ServiceCalls, typedJson } from '@quorate/client/base'
+import { Nodes, pause } from '@quorate/client/base'
+import { readBatches, ServiceCalls, typedJson } from '@quorate/client/internal'
 import { liveConfig, MemoryMap } from '@quorate/cmap-config'
 import { checkSignalOption, openReplica } from '@quorate/core'
 import { Lease } from '@quorate/lease'

@@ -1,6 +1,6 @@
 // The reference of the command line: the help of each command of `quorate`.
 
-import type { AnyCommand, Io } from '@quorate/server/command-line'
+import type { AnyCommand, Io } from '@quorate/server/internal/command-line'
 import { createQuorate } from '../../services/quorate/src/program.ts'
 
 /** The options that most commands share. The page has them once. */

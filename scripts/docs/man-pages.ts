@@ -1,6 +1,6 @@
 // The man pages of `quorate`: one for each command, generated from the command tree.
 
-import type { AnyCommand } from '@quorate/server/command-line'
+import type { AnyCommand } from '@quorate/server/internal/command-line'
 import { version } from '../../services/quorate/src/version.ts'
 import { type Documented, listCommands } from './command-line.ts'
 

@@ -1,5 +1,6 @@
 // The reference pages and the client's types, which follow from the code. They are committed, so that they can be read in the repository.
 
+import { describePublicApi } from './public-api.ts'
 import { MemoryMap } from '@quorate/cmap-config'
 import { MemoryDisk, MemoryNetwork } from '@quorate/core'
 import { openNode } from '@quorate/server'
@@ -39,5 +40,6 @@ export async function generateReference(): Promise<Map<string, string>> {
   const files = new Map(
     Object.entries(pages).map(([name, text]) => [`docs/reference/${name}.md`, `${notice}\n\n${text}\n`]),
   )
+  files.set('docs/reference/public-api.txt', describePublicApi())
   return files.set(clientTypesPath, await generateClientTypes(node.url))
 }

@@ -8,7 +8,7 @@ import {
   type SettingChoice,
   type Shrunk,
   shrinkProtocol,
-} from '@quorate/testkit/simulation'
+} from '@quorate/testkit/internal/simulation'
 import type { SeededFault } from '../../packages/core/seeded-faults/catalogue.ts'
 import { loopWith } from '../../packages/core/seeded-faults/faulty-copy.ts'
 

@@ -3,7 +3,7 @@
 
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { runJobs, type SettingChoice } from '@quorate/testkit/simulation'
+import { runJobs, type SettingChoice } from '@quorate/testkit/internal/simulation'
 import { type SeededFault, seededFaultNames } from '../../packages/core/seeded-faults/catalogue.ts'
 import { faultsInEffects } from '../../packages/core/seeded-faults/effects.ts'
 import { faultsInLoop } from '../../packages/core/seeded-faults/loop.ts'

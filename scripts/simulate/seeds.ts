@@ -1,6 +1,6 @@
 // Plays many seeds on all cores. Prints which events occurred, which never did, and the violations.
 
-import { runJobs } from '@quorate/testkit/simulation'
+import { runJobs } from '@quorate/testkit/internal/simulation'
 import { type Job, type SeedsJob, type SeedsResult, type Violation, worker } from './worker-jobs.ts'
 
 const seedsPerJob = 20

@@ -1,7 +1,7 @@
 // Jobs for the worker processes, and their results.
 
 import { fileURLToPath } from 'node:url'
-import type { SettingChoice } from '@quorate/testkit/simulation'
+import type { SettingChoice } from '@quorate/testkit/internal/simulation'
 import type { SeededFault } from '../../packages/core/seeded-faults/catalogue.ts'
 
 /** The program of a worker process. */

@@ -1,6 +1,6 @@
 // A worker process that plays jobs and returns their results.
 
-import { type Played, playProtocol, serveJobs } from '@quorate/testkit/simulation'
+import { type Played, playProtocol, serveJobs } from '@quorate/testkit/internal/simulation'
 import { loopWith } from '../../packages/core/seeded-faults/faulty-copy.ts'
 import type { FaultJob, FaultResult, Job, SeedsJob, SeedsResult, Violation } from './worker-jobs.ts'
 

@@ -3,7 +3,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { CorosyncCluster } from '@quorate/testkit'
-import type { ReplicaProcess } from '@quorate/testkit/nemesis'
+import type { ReplicaProcess } from '@quorate/testkit/internal/nemesis'
 import { equal, is, ok } from 'uvu/assert'
 import { clusterTest } from '../support/cluster-test.ts'
 import { type CpgProgram, eventsOf, joinGroup, startCpg } from '../support/programs/cpg-client.ts'

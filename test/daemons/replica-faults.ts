@@ -3,7 +3,7 @@
 
 import type { LeaveReason } from '@quorate/core/ports'
 import type { CorosyncCluster } from '@quorate/testkit'
-import type { RegisterResult, ReplicaProcess } from '@quorate/testkit/nemesis'
+import type { RegisterResult, ReplicaProcess } from '@quorate/testkit/internal/nemesis'
 import { equal, is, ok } from 'uvu/assert'
 import { clusterTest, sharedCluster, shortTokenMs } from '../support/cluster-test.ts'
 import { allUpToDate, digests, startReplica } from '../support/replicas.ts'

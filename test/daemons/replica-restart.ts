@@ -4,7 +4,7 @@
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { CorosyncCluster } from '@quorate/testkit'
-import type { ReplicaProcess } from '@quorate/testkit/nemesis'
+import type { ReplicaProcess } from '@quorate/testkit/internal/nemesis'
 import { is } from 'uvu/assert'
 import { temporaryFolder } from '../../scripts/temporary-folder.ts'
 import { clusterTest, sharedCluster, shortTokenMs } from '../support/cluster-test.ts'

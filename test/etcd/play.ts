@@ -2,7 +2,7 @@
 // revisions in the answers. So two stores that behave alike return equal transcripts.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Random } from '@quorate/testkit/simulation'
+import { Random } from '@quorate/testkit/internal/simulation'
 import type { Root } from 'protobufjs'
 import { waitUntil } from '../support/wait-until.ts'
 import { type Call, type Interface, openGateway, openGrpc } from './interfaces.ts'

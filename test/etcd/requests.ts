@@ -1,6 +1,6 @@
 // Random requests for the differential test, in the JSON form of etcd's gateway.
 
-import type { Random } from '@quorate/testkit/simulation'
+import type { Random } from '@quorate/testkit/internal/simulation'
 
 // biome-ignore lint/suspicious/noExplicitAny: messages have many shapes.
 export type Message = Record<string, any>

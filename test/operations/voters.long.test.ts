@@ -13,7 +13,7 @@ import {
   type RegisterOutput,
   registerModel,
 } from '@quorate/testkit'
-import { Random } from '@quorate/testkit/simulation'
+import { Random } from '@quorate/testkit/internal/simulation'
 import { equal, is, ok } from 'uvu/assert'
 import { temporaryFolder } from '../../scripts/temporary-folder.ts'
 import { clusterTest, longTokenMs } from '../support/cluster-test.ts'

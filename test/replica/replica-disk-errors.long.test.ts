@@ -3,7 +3,7 @@
 
 import { join } from 'node:path'
 import { CorosyncCluster } from '@quorate/testkit'
-import type { ReplicaProcess } from '@quorate/testkit/nemesis'
+import type { ReplicaProcess } from '@quorate/testkit/internal/nemesis'
 import { is, match } from 'uvu/assert'
 import { temporaryFolder } from '../../scripts/temporary-folder.ts'
 import { clusterTest } from '../support/cluster-test.ts'

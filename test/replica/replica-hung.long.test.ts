@@ -2,7 +2,7 @@
 // must not stop the others, even if the membership changes. The others then begin an epoch without the hung replicas.
 
 import { CorosyncCluster } from '@quorate/testkit'
-import type { ReplicaProcess } from '@quorate/testkit/nemesis'
+import type { ReplicaProcess } from '@quorate/testkit/internal/nemesis'
 import { is, ok } from 'uvu/assert'
 import { clusterTest } from '../support/cluster-test.ts'
 import { allUpToDate, digests, startReplica } from '../support/replicas.ts'

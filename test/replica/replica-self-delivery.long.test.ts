@@ -5,8 +5,8 @@
 
 import { fileURLToPath } from 'node:url'
 import { CorosyncCluster } from '@quorate/testkit'
-import type { RegisterResult, ReplicaProcess } from '@quorate/testkit/nemesis'
-import { instantMs } from '@quorate/testkit/nemesis'
+import type { RegisterResult, ReplicaProcess } from '@quorate/testkit/internal/nemesis'
+import { instantMs } from '@quorate/testkit/internal/nemesis'
 import { equal, is, ok } from 'uvu/assert'
 import type { SeededFault } from '../../packages/core/seeded-faults/catalogue.ts'
 import { faultVariable } from '../../packages/core/seeded-faults/faulty-copy.ts'

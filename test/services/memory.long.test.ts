@@ -4,7 +4,7 @@
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { type ReplicaStatus, Table } from '@quorate/core'
-import { emptyGroupState } from '@quorate/core/simulation'
+import { emptyGroupState } from '@quorate/core/internal/simulation'
 import { CorosyncCluster } from '@quorate/testkit'
 import { equal, is, match, ok } from 'uvu/assert'
 import { temporaryFolder } from '../../scripts/temporary-folder.ts'

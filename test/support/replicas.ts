@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import type { CorosyncCluster } from '@quorate/testkit'
-import { ReplicaProcess, type ReplicaSettings } from '@quorate/testkit/nemesis'
+import { ReplicaProcess, type ReplicaSettings } from '@quorate/testkit/internal/nemesis'
 import { equal, ok } from 'uvu/assert'
 import { hangLimitMs, waitUntil } from './wait-until.ts'
 

@@ -1,4 +1,4 @@
-// Public exports of `@quorate/client`. The parts from which these clients are built are in `@quorate/client/base`.
+// Public exports of `@quorate/client`.
 
 /// <reference lib="esnext.disposable" preserve="true" />
 

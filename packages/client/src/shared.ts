@@ -1,4 +1,4 @@
-// Public exports of `@quorate/client/shared`: the code that our own services share with their clients.
+// Exports of `@quorate/client/internal/shared`: the code that our own services share with their clients.
 
 export { Output, type OutputPart, outputSizeMax } from './jobs/output.ts'
 export { defaultGraceMs, renewalDelayMs, shortSessionWarning } from './locks/session-ttl.ts'

@@ -1,6 +1,7 @@
 // Writes the declarations of a user's packages, which can import only their direct dependencies, as under pnpm. The
 // compiler fails if an inferred type has no name in these. Needs the npm registry.
 
+import { isPublic } from '../../docs/public-api.ts'
 import { copyFileSync, mkdirSync, readFileSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { ok } from 'uvu/assert'
@@ -53,16 +54,6 @@ function createPackage(sources: Sources, installed: string): string {
     JSON.stringify({ extends: join(root, 'tsconfig.base.json'), compilerOptions }),
   )
   return folder
-}
-
-/** Returns whether docs/compatibility.md promises an entry point. */
-function isPublic(name: string): boolean {
-  const [paragraph = ''] = /\*\*Internal exports.*?\n- /s.exec(read('docs/compatibility.md')) ?? []
-  const internal = paragraph.match(/(?<=`)[@\w][\w/-]+(?=`)/g) ?? []
-  return (
-    !name.endsWith('/internal') &&
-    !internal.some((each) => name.startsWith(each) || name.startsWith(`@quorate/${each}`))
-  )
 }
 
 /** Infers a type of each kind that the main entry points lack: internal ones, and those of dependencies. */

@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { userInfo } from 'node:os'
 import type { Writable } from 'node:stream'
-import { startPerl, systemCalls } from '@quorate/lease/process/perl'
+import { startPerl, systemCalls } from '@quorate/lease/internal/process/perl'
 import { CommandLost, Connection, type Exit, type LaunchOptions } from './connection.ts'
 import { launcherProgram } from './program.ts'
 

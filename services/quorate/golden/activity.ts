@@ -3,7 +3,7 @@
 import type { Work } from '@quorate/client'
 import { Table } from '@quorate/core'
 import type { Stored } from '@quorate/core/ports'
-import { commandsOf } from '@quorate/core/tools'
+import { commandsOf } from '@quorate/core/internal/tools'
 import { waitUntil } from '../../../test/support/wait-until.ts'
 import { service } from '../src/serve.ts'
 import type { Group } from './group.ts'

@@ -4,10 +4,11 @@ import { strict as assert } from 'node:assert'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { inspect, isDeepStrictEqual } from 'node:util'
 import { type Change, connect } from '@quorate/client'
-import { Nodes, readBatches, ServiceCalls, typedJson } from '@quorate/client/base'
+import { Nodes } from '@quorate/client/base'
+import { readBatches, ServiceCalls, typedJson } from '@quorate/client/internal'
 import type { Replica } from '@quorate/core'
 import type { Acting } from '@quorate/testkit'
-import type { ServiceCluster } from '@quorate/testkit/simulation'
+import type { ServiceCluster } from '@quorate/testkit/internal/simulation'
 import {
   type BoardState,
   createToken,

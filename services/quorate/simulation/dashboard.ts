@@ -3,9 +3,10 @@
 import { strict as assert } from 'node:assert'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ClientOptions, Live } from '@quorate/client'
-import { Node, Nodes, ServiceCalls } from '@quorate/client/base'
+import { Nodes } from '@quorate/client/base'
+import { Node, ServiceCalls } from '@quorate/client/internal'
 import type { Acting } from '@quorate/testkit'
-import type { ServiceCluster } from '@quorate/testkit/simulation'
+import type { ServiceCluster } from '@quorate/testkit/internal/simulation'
 import { createToken } from './board.ts'
 import type { Simulated } from './service.ts'
 

@@ -11,7 +11,8 @@ import {
   type SessionOptions,
   StoreClient,
 } from '@quorate/client'
-import { Nodes, policies } from '@quorate/client/base'
+import { Nodes } from '@quorate/client/base'
+import { policies } from '@quorate/client/internal'
 import { loginScenarios } from './login-scenarios.ts'
 import { outageScenarios } from './outage-scenarios.ts'
 import { ownSessionScenarios } from './own-session-scenarios.ts'

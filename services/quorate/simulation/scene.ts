@@ -2,7 +2,7 @@
 
 import { type ClientOptions, type Connection, connect, ServiceError } from '@quorate/client'
 import type { Machine, StateOf } from '@quorate/core'
-import { ServiceCluster, type ServiceClusterOptions, type Way } from '@quorate/testkit/simulation'
+import { ServiceCluster, type ServiceClusterOptions, type Way } from '@quorate/testkit/internal/simulation'
 import { createBuilds, type Simulated } from './service.ts'
 
 export interface SceneOptions extends ServiceClusterOptions, Pick<ClientOptions, 'webSocket'> {

@@ -3,7 +3,7 @@
 //   npm run simulate:services -- --seeds 1000
 
 import { type SimulateServiceOptions, type SimulationResult, simulateService } from '@quorate/testkit'
-import { Random } from '@quorate/testkit/simulation'
+import { Random } from '@quorate/testkit/internal/simulation'
 import { createAdminWorkload } from './admin-callers.ts'
 import { createBoardWorkload } from './board-callers.ts'
 import { createFreshnessWorkload } from './freshness-callers.ts'

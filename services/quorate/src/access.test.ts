@@ -1,7 +1,7 @@
 // `quorate token` and `quorate page`, with three nodes in this process that need tokens.
 
 import { join } from 'node:path'
-import { typedJson } from '@quorate/client/base'
+import { typedJson } from '@quorate/client/internal'
 import { DevGroup, type DevOptions } from '@quorate/server'
 import { openOperatorSocket } from '@quorate/server/internal'
 import { suite } from 'uvu'

@@ -6,7 +6,7 @@
 
 import { homedir } from 'node:os'
 import { type ClientOptions, JobClient, LockClient, StoreClient } from '@quorate/client'
-import type { Io } from '@quorate/server/command-line'
+import type { Io } from '@quorate/server/internal/command-line'
 import {
   type AnyCommand,
   Argument,
@@ -14,9 +14,9 @@ import {
   type Command,
   createCli,
   type Option,
-} from '@quorate/server/command-line'
-import { readNodeOptions } from '@quorate/server/command-line/nodes'
-import { findCommand, GroupClient, listSettings } from '@quorate/server/commands'
+} from '@quorate/server/internal/command-line'
+import { readNodeOptions } from '@quorate/server/internal/command-line/nodes'
+import { findCommand, GroupClient, listSettings } from '@quorate/server/internal/commands'
 import { addConnectionOptions, collect } from './connection.ts'
 
 /**

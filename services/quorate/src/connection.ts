@@ -1,14 +1,14 @@
 // Connects the commands of `quorate` to its nodes.
 
 import { type ClientOptions, type Permissions, ServiceError } from '@quorate/client'
-import { type AnyCommand, CliError, type Io } from '@quorate/server/command-line'
-import { addNodeOptions, defaultSocket, findOwnNode } from '@quorate/server/command-line/nodes'
+import { type AnyCommand, CliError, type Io } from '@quorate/server/internal/command-line'
+import { addNodeOptions, defaultSocket, findOwnNode } from '@quorate/server/internal/command-line/nodes'
 import {
   type Closable,
   createShell,
   type ServiceInfo,
   withClient as withAnyClient,
-} from '@quorate/server/commands'
+} from '@quorate/server/internal/commands'
 import { defaultPort } from './port.ts'
 
 /** Socket file that a node of the Debian package opens. */

@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 // The process of the CLI `quorate`.
 
-import { openProcessIo } from '@quorate/server/command-line'
+import { openProcessIo } from '@quorate/server/internal/command-line'
 
 const { io, catchSignals, setExitCode } = openProcessIo()
 catchSignals()

@@ -3,7 +3,7 @@
 import { spawn } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { DevGroup } from '@quorate/server'
-import type { Io } from '@quorate/server/command-line'
+import type { Io } from '@quorate/server/internal/command-line'
 import { run } from './program.ts'
 import { type Services, service } from './serve.ts'
 

@@ -1,8 +1,8 @@
 // The CLI `quorate`. Its commands are in their own files and folders.
 
-import type { Io } from '@quorate/server/command-line'
-import { type AnyCommand, createCli, runWithIo } from '@quorate/server/command-line'
-import { addConventions, createShell, findCommand, operatorCommands } from '@quorate/server/commands'
+import type { Io } from '@quorate/server/internal/command-line'
+import { type AnyCommand, createCli, runWithIo } from '@quorate/server/internal/command-line'
+import { addConventions, createShell, findCommand, operatorCommands } from '@quorate/server/internal/commands'
 import { completionCommands } from './completion.ts'
 import { quorate } from './connection.ts'
 import { examples } from './examples.ts'

@@ -1,7 +1,7 @@
 import { jobService } from '@quorate/jobs'
 import { lockHolder, lockService, locks } from '@quorate/locks'
 import { combineServices } from '@quorate/server'
-import type { Command } from '@quorate/server/command-line'
+import type { Command } from '@quorate/server/internal/command-line'
 import { serveCommand } from '@quorate/server/internal'
 import { storeService } from '@quorate/store'
 import { clusterService } from './cluster/service.ts'

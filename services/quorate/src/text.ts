@@ -3,8 +3,8 @@
 import { isUtf8 } from 'node:buffer'
 import { readFile } from 'node:fs/promises'
 import { resolve } from 'node:path'
-import type { Io } from '@quorate/server/command-line'
-import { CliError, plain } from '@quorate/server/command-line'
+import type { Io } from '@quorate/server/internal/command-line'
+import { CliError, plain } from '@quorate/server/internal/command-line'
 
 export const describeFile = (file: string): string => (file === '-' ? 'The standard input' : file)
 

@@ -6,7 +6,7 @@ import { Cmap } from '@quorate/cmap-config'
 import type { Machine } from '@quorate/core'
 import { cpgTransport } from '@quorate/cpg-transport'
 import { type OpenNode, openNode } from '@quorate/server'
-import { Probe } from '@quorate/server/playground'
+import { Probe } from '@quorate/server/internal/playground'
 import { openStorage } from '@quorate/storage'
 import { service } from '../src/serve.ts'
 

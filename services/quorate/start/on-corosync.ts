@@ -10,7 +10,7 @@ import { rm } from 'node:fs/promises'
 import { createServer, type Server } from 'node:net'
 import { fileURLToPath } from 'node:url'
 import { listen } from '@quorate/server/internal'
-import { nodeids, type Stage } from '@quorate/server/playground'
+import { nodeids, type Stage } from '@quorate/server/internal/playground'
 import { CorosyncCluster } from '@quorate/testkit'
 import type { Methods } from './corosync-node.ts'
 

@@ -5,7 +5,7 @@ import { randomInt } from 'node:crypto'
 import { once } from 'node:events'
 import { type ClientOptions, JobClient, LockClient, ServiceError, StoreClient } from '@quorate/client'
 import { pause } from '@quorate/client/base'
-import { findFirstError } from '@quorate/server/command-line'
+import { findFirstError } from '@quorate/server/internal/command-line'
 
 const rooms = ['kitchen', 'lab', 'office', 'cellar']
 

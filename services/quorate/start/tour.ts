@@ -3,8 +3,8 @@
 
 import { addAbortListener } from 'node:events'
 import { StoreClient } from '@quorate/client'
-import { formatBytes } from '@quorate/client/base'
-import type { Playground, TourStep } from '@quorate/server/playground'
+import { formatBytes } from '@quorate/client/internal'
+import type { Playground, TourStep } from '@quorate/server/internal/playground'
 
 async function put({ stage, signal }: Playground, key: string, value: string): Promise<void> {
   await using client = new StoreClient({ urls: [stage.url(1)], deadlineMs: 60_000 })

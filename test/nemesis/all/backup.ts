@@ -3,7 +3,7 @@
 import { rmSync } from 'node:fs'
 import { downloadBackup } from '@quorate/client'
 import type { StateOf } from '@quorate/core'
-import { stateAtEnd } from '@quorate/core/tools'
+import { stateAtEnd } from '@quorate/core/internal/tools'
 import { writeBackup } from '@quorate/storage'
 import { openBackup } from '@quorate/storage/internal'
 import { readKey } from '@quorate/store/internal'

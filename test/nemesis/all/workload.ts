@@ -4,7 +4,7 @@
 import { join } from 'node:path'
 import { JobClient, type JobSpec, StoreClient } from '@quorate/client'
 import { type ClusterNode, type Findings, Nemesis, type Workload } from '@quorate/testkit'
-import { type Fault, killsReplica, mixSeeds } from '@quorate/testkit/nemesis'
+import { type Fault, killsReplica, mixSeeds } from '@quorate/testkit/internal/nemesis'
 import { reportTo, ServiceProcess } from '../../support/service-process.ts'
 import { Clocks } from '../clocks.ts'
 import { jobNames } from '../jobs/jobs.ts'

@@ -11,7 +11,7 @@ import {
   Nemesis,
   type Workload,
 } from '@quorate/testkit'
-import { listCounts } from '@quorate/testkit/nemesis'
+import { listCounts } from '@quorate/testkit/internal/nemesis'
 import { reportTo } from '../../support/service-process.ts'
 import { Clocks, hourMs } from '../clocks.ts'
 import { FreshReads } from '../fresh-reads.ts'

@@ -3,8 +3,8 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Lock, LockClient, ServiceError, type Session } from '@quorate/client'
-import { instantMs } from '@quorate/testkit/nemesis'
-import { Random } from '@quorate/testkit/simulation'
+import { instantMs } from '@quorate/testkit/internal/nemesis'
+import { Random } from '@quorate/testkit/internal/simulation'
 import { breakConnections } from '../broken-connections.ts'
 import type { ClientMessage, ClientSettings, Order } from './messages.ts'
 

@@ -5,7 +5,7 @@ import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
 import { pause } from '@quorate/client/base'
 import type { ClusterNode } from '@quorate/testkit'
-import { Random } from '@quorate/testkit/simulation'
+import { Random } from '@quorate/testkit/internal/simulation'
 import type { ClientMessage, ClientSettings, Order } from './messages.ts'
 
 export interface TroublemakerOptions {

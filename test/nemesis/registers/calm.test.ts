@@ -1,5 +1,5 @@
 import type { Nemesis } from '@quorate/testkit'
-import { type ReplicaSlot, type StatusSummary, type Wait, waitFor } from '@quorate/testkit/nemesis'
+import { type ReplicaSlot, type StatusSummary, type Wait, waitFor } from '@quorate/testkit/internal/nemesis'
 import { test } from 'uvu'
 import { match } from 'uvu/assert'
 import { untilCurrent } from './calm.ts'

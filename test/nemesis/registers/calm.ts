@@ -1,8 +1,8 @@
 // The end of a run, without faults: all replicas must catch up, have no pending commands, and hold equal states.
 
 import type { Nemesis } from '@quorate/testkit'
-import type { ReplicaProcess, ReplicaSlot, StatusSummary } from '@quorate/testkit/nemesis'
-import { instantMs } from '@quorate/testkit/nemesis'
+import type { ReplicaProcess, ReplicaSlot, StatusSummary } from '@quorate/testkit/internal/nemesis'
+import { instantMs } from '@quorate/testkit/internal/nemesis'
 import type { Clients } from './clients.ts'
 import type { FinalState } from './history.ts'
 

@@ -7,8 +7,8 @@ import {
   mixSeeds,
   type RegisterKey,
   type ReplicaProcess,
-} from '@quorate/testkit/nemesis'
-import { Random } from '@quorate/testkit/simulation'
+} from '@quorate/testkit/internal/nemesis'
+import { Random } from '@quorate/testkit/internal/simulation'
 import type { History } from './history.ts'
 
 export interface ClientsOptions {

@@ -14,7 +14,7 @@ import {
   type Register,
   type RegisterKey,
   violationInOrder,
-} from '@quorate/testkit/nemesis'
+} from '@quorate/testkit/internal/nemesis'
 
 export interface Recorded {
   readonly client: string

@@ -2,8 +2,8 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Journal } from '@quorate/testkit'
-import type { ReplicaSlot } from '@quorate/testkit/nemesis'
-import { Random } from '@quorate/testkit/simulation'
+import type { ReplicaSlot } from '@quorate/testkit/internal/nemesis'
+import { Random } from '@quorate/testkit/internal/simulation'
 
 const pauseMsMax = 1500
 const deadlineMs = 3000

@@ -13,7 +13,7 @@ import {
   ReplicaProcess,
   ReplicaSlot,
   type Report,
-} from '@quorate/testkit/nemesis'
+} from '@quorate/testkit/internal/nemesis'
 import { seededFaultNames } from '../../../packages/core/seeded-faults/catalogue.ts'
 import { faultVariable } from '../../../packages/core/seeded-faults/faulty-copy.ts'
 import { Clocks } from '../clocks.ts'

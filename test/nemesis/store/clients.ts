@@ -1,8 +1,8 @@
 // The clients and watchers of the store. They all run in the nemesis' own process, and record what they see.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import { instantMs, mixSeeds } from '@quorate/testkit/nemesis'
-import { Random } from '@quorate/testkit/simulation'
+import { instantMs, mixSeeds } from '@quorate/testkit/internal/nemesis'
+import { Random } from '@quorate/testkit/internal/simulation'
 import type { Connection, WatchCall } from './connection.ts'
 import { leasedPrefix, type SentRequest, type StoreResponse } from './model.ts'
 import type { Recorded, RecordedWatch } from './verdict.ts'

@@ -3,7 +3,7 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import { type Model, type RecordedOperation, unknownOutput } from '@quorate/testkit'
-import { violationInOrder } from '@quorate/testkit/nemesis'
+import { violationInOrder } from '@quorate/testkit/internal/nemesis'
 import { type Event, leasedPrefix, type Request, type StoreResponse, Timeline } from './model.ts'
 
 export interface Recorded {

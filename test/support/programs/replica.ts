@@ -4,7 +4,7 @@
 import '../../nemesis/clock.ts'
 import { cpgTransport } from '@quorate/cpg-transport'
 import { openStorage } from '@quorate/storage'
-import { serveReplica } from '@quorate/testkit/nemesis'
+import { serveReplica } from '@quorate/testkit/internal/nemesis'
 import { importFaultyOpenReplica } from '../../../packages/core/seeded-faults/faulty-copy.ts'
 
 await serveReplica(

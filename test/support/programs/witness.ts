@@ -4,7 +4,7 @@
 import type { Transport, View } from '@quorate/core'
 import type { Delivery, TransportEvent } from '@quorate/core/ports'
 import { cpgTransport } from '@quorate/cpg-transport'
-import { instantMs, report, serveReplica } from '@quorate/testkit/nemesis'
+import { instantMs, report, serveReplica } from '@quorate/testkit/internal/nemesis'
 import { importFaultyOpenReplica } from '../../../packages/core/seeded-faults/faulty-copy.ts'
 
 const mark = /w\/(\d+);/g

@@ -2,7 +2,7 @@
 
 import { deepStrictEqual, rejects } from 'node:assert'
 import { setImmediate } from 'node:timers/promises'
-import { Random } from '@quorate/testkit/simulation'
+import { Random } from '@quorate/testkit/internal/simulation'
 import { test } from 'uvu'
 import { z } from 'zod'
 import { MemoryMap } from '../memory-map.ts'

@@ -11,7 +11,8 @@ import {
   ServiceError,
   type StoreOperations,
 } from '@quorate/client'
-import { askMajority, connectAdmin, connectThrough, Node, Nodes } from '@quorate/client/base'
+import { Nodes } from '@quorate/client/base'
+import { askMajority, connectAdmin, connectThrough, Node } from '@quorate/client/internal'
 
 const openClients = (nodes: Nodes) => ({
   admin: connectAdmin(nodes),

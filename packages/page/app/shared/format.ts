@@ -11,7 +11,7 @@ export const number = (value: number): string => grouped.format(value)
 export const latency = (ms: number): string => `${ms > 0 && ms < 10 ? ms.toFixed(1) : Math.round(ms)} ms`
 
 /** Example: `88.2 MiB`. */
-export { formatBytes as bytes } from '@quorate/client/base'
+export { formatBytes as bytes } from '@quorate/client/internal'
 
 /** From the largest to the smallest. Tables use `short`, and sentences `word`. */
 const units = [

@@ -3,7 +3,7 @@
 import type { Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
 import type { Identity } from '@quorate/client'
-import { TransientMap } from '@quorate/client/base'
+import { TransientMap } from '@quorate/client/internal'
 import type { Replica } from '@quorate/core'
 import { QuorateError } from '@quorate/core'
 import { RequestError } from '../errors.ts'

@@ -1,7 +1,7 @@
 // GET /backup: a backup of the running group, in the format that `quorate restore` reads.
 
 import { finished, Readable } from 'node:stream'
-import { backupType } from '@quorate/client/base'
+import { backupType } from '@quorate/client/internal'
 import { encodeBackup } from '@quorate/storage'
 import { z } from 'zod'
 import { checkProven } from '../access/admission.ts'

@@ -1,7 +1,7 @@
 // The verbs of a service's CLI. `call` and `watch` read and write plain JSON.
 
 import { ServiceRejection } from '@quorate/client'
-import { plainJson, ServiceCalls } from '@quorate/client/base'
+import { plainJson, ServiceCalls } from '@quorate/client/internal'
 import { listTargets } from '../dispatch/services.ts'
 import type { Service } from '../service/define-service.ts'
 import { listPrefixKinds } from '../service/define-service.ts'

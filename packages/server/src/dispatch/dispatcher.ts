@@ -2,7 +2,7 @@
 // back. They decide nothing. docs/calls.md has the rules.
 
 import type { Identity } from '@quorate/client'
-import { plainJson } from '@quorate/client/base'
+import { plainJson } from '@quorate/client/internal'
 import type { Replica } from '@quorate/core'
 import { checkUnrestricted, Scope } from '../access/prefixes.ts'
 import { checkRule } from '../access/rules.ts'

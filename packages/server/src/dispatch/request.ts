@@ -1,7 +1,7 @@
 // A call as data: what an adapter hands to the dispatcher, what the checks make of it, and what comes back.
 
 import type { Readable } from 'node:stream'
-import type { Codec } from '@quorate/client/base'
+import type { Codec } from '@quorate/client/internal'
 import type { Idempotency } from '@quorate/core'
 import type { CountedPeer } from '../overload/call-sizes.ts'
 import type { JsonSize } from '../overload/json-values.ts'

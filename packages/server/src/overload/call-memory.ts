@@ -7,7 +7,7 @@
 //   see backpressure.ts (C6.5).
 
 import { getHeapStatistics } from 'node:v8'
-import { TransientMap } from '@quorate/client/base'
+import { TransientMap } from '@quorate/client/internal'
 import { QuorateError } from '@quorate/core'
 import { type ClientKind, findKind, strangersShare } from './clients.ts'
 import { RunningCalls } from './running-calls.ts'

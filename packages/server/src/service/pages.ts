@@ -1,9 +1,9 @@
 // Pages of lists. A node keeps nothing between two pages: the client sends the cursor of one to get the next.
 
 import type { Page } from '@quorate/client'
-import { plainJson } from '@quorate/client/base'
+import { plainJson } from '@quorate/client/internal'
 import { Table } from '@quorate/core'
-import { seekEntries } from '@quorate/core/tools'
+import { seekEntries } from '@quorate/core/internal/tools'
 import { z } from 'zod'
 import { searchMs } from '../overload/limits.ts'
 

@@ -1,7 +1,7 @@
 // The events and problems that a service reports to its operators.
 
 import type { GroupEvent, Problem } from '@quorate/client'
-import { formatBytes } from '@quorate/client/base'
+import { formatBytes } from '@quorate/client/internal'
 /** An event before it is recorded. */
 export interface NewEvent extends Pick<GroupEvent, 'kind' | 'level' | 'message'> {
   /** The values in the message, as JSON. Keep them small. */

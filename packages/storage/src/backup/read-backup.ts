@@ -17,7 +17,7 @@ import {
   type Stored,
   StoredEntry,
 } from '@quorate/core/ports'
-import { endOf } from '@quorate/core/tools'
+import { endOf } from '@quorate/core/internal/tools'
 import { bytesAt } from '../disk.ts'
 import { digestBytes, endHead, format, frameHeadBytes, type Header, kinds, magic, prefix } from './format.ts'
 import type { LongWork } from './write-backup.ts'

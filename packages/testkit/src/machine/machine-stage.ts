@@ -20,7 +20,7 @@ import {
   ReplicatedState,
   searchCron,
   withCaller,
-} from '@quorate/core/simulation'
+} from '@quorate/core/internal/simulation'
 
 type Offer = Parameters<ReplicatedState['effects']['offer']>[1]
 

@@ -1,6 +1,6 @@
 // The history keeps a limited number of runs, and the end of their output.
 
-import { outputSizeMax } from '@quorate/client/shared'
+import { outputSizeMax } from '@quorate/client/internal/shared'
 import { suite } from 'uvu'
 import { equal, is } from 'uvu/assert'
 import { unlessSample } from '../../../../test/support/sample.ts'

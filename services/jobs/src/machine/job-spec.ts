@@ -3,7 +3,7 @@
 import type { JobSpec } from '@quorate/client'
 import { durationForm, parseDuration, parseSize } from '@quorate/client/base'
 import { cronProblem, timesOfCron } from '@quorate/core/cron'
-import { lockName } from '@quorate/locks/names'
+import { lockName } from '@quorate/locks/internal/names'
 import { z } from 'zod'
 import { formatElapsed } from './elapsed.ts'
 

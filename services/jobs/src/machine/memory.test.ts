@@ -1,4 +1,4 @@
-import { outputSizeMax } from '@quorate/client/shared'
+import { outputSizeMax } from '@quorate/client/internal/shared'
 import { test } from 'uvu'
 import { equal, is } from 'uvu/assert'
 import { codeOf, Jobs } from './stage.test-support.ts'

@@ -1,7 +1,7 @@
 // The output of runs. It is stored in pieces, so that adding to a long output is cheap. The key of a piece contains the
 // run and the position of the first character.
 
-import { outputSizeMax } from '@quorate/client/shared'
+import { outputSizeMax } from '@quorate/client/internal/shared'
 import type { Context } from '@quorate/core'
 import { charge, roomOf } from './shares.ts'
 import { type Draft, outputKey, type ReadonlyJobsState, type Run, runKey } from './state.ts'

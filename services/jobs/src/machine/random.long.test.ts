@@ -2,7 +2,7 @@
 
 import type { JobSpec } from '@quorate/client'
 import { nextCronTimes, Rejection } from '@quorate/core'
-import { Random } from '@quorate/testkit/simulation'
+import { Random } from '@quorate/testkit/internal/simulation'
 import { suite } from 'uvu'
 import { equal, ok } from 'uvu/assert'
 import { effectOf } from './attempts.ts'

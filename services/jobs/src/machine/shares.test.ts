@@ -1,7 +1,7 @@
 // One client cannot use up what all clients share.
 
 import type { JobSpec } from '@quorate/client'
-import { outputSizeMax } from '@quorate/client/shared'
+import { outputSizeMax } from '@quorate/client/internal/shared'
 import { test } from 'uvu'
 import { equal, is } from 'uvu/assert'
 import { estimateSpecBytes } from './jobs.ts'

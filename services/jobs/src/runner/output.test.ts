@@ -1,6 +1,6 @@
 // The output of an attempt, as the group keeps it.
 
-import { Output, type OutputPart, outputSizeMax } from '@quorate/client/shared'
+import { Output, type OutputPart, outputSizeMax } from '@quorate/client/internal/shared'
 import { test } from 'uvu'
 import { equal, is } from 'uvu/assert'
 import { Jobs } from '../machine/stage.test-support.ts'

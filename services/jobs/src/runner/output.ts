@@ -1,4 +1,4 @@
-import { Output } from '@quorate/client/shared'
+import { Output } from '@quorate/client/internal/shared'
 
 /** The output of an attempt on its node. Commands and requests write bytes to it. */
 export class AttemptOutput extends Output {

@@ -2,7 +2,7 @@
 // next one are collected. So a node that starts or performs many attempts does not fill the log with reports.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Output, OutputPart } from '@quorate/client/shared'
+import type { Output, OutputPart } from '@quorate/client/internal/shared'
 import { QuorateError, type QuorateErrorCode } from '@quorate/core'
 import type { JobsReplica, ReportInput } from '../machine/machine.ts'
 import { AttemptOutput } from './output.ts'

@@ -1,7 +1,7 @@
 // Deadlocks: the request that would close a cycle of waits is refused.
 
 import { MemoryNetwork, openReplica, Rejection } from '@quorate/core'
-import { Random } from '@quorate/testkit/simulation'
+import { Random } from '@quorate/testkit/internal/simulation'
 import { suite } from 'uvu'
 import { equal, is, ok, throws } from 'uvu/assert'
 import type { CycleStep } from './deadlock.ts'

@@ -1,7 +1,7 @@
 // Plays random commands and checks the invariants after each. QUORATE_LOCK_RUNS=5000 plays more runs.
 
 import { Rejection } from '@quorate/core'
-import { Random } from '@quorate/testkit/simulation'
+import { Random } from '@quorate/testkit/internal/simulation'
 import { suite } from 'uvu'
 import { equal, ok } from 'uvu/assert'
 import { isSample } from '../../../../test/support/sample.ts'

@@ -1,4 +1,4 @@
-// The rules for names. `@quorate/locks/names` exports them to code that must not load the server.
+// The rules for names. `@quorate/locks/internal/names` exports them to code that must not load the server.
 
 import { z } from 'zod'
 

@@ -1,6 +1,6 @@
 // Needs its own process: a real timer of an earlier test must not fire on virtual time.
 
-import { ServiceCluster } from '@quorate/testkit/simulation'
+import { ServiceCluster } from '@quorate/testkit/internal/simulation'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
 import { waitUntil } from '../../../../test/support/wait-until.ts'

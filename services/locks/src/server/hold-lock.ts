@@ -2,7 +2,7 @@
 
 import { randomUUID } from 'node:crypto'
 import { describeApplication, pause } from '@quorate/client/base'
-import { defaultGraceMs, renewalDelayMs } from '@quorate/client/shared'
+import { defaultGraceMs, renewalDelayMs } from '@quorate/client/internal/shared'
 import { checkSignalOption, type HeldLease, Rejection } from '@quorate/core'
 import { RenewableLease } from '@quorate/lease'
 import type { LockReplica } from '../machine/machine.ts'

@@ -4,7 +4,7 @@ import { isIPv6 } from 'node:net'
 import type { JoinTokenInfo } from '@quorate/client'
 import { JobClient, ServiceError } from '@quorate/client'
 import { pause } from '@quorate/client/base'
-import type { Io } from '@quorate/server/command-line'
+import type { Io } from '@quorate/server/internal/command-line'
 import {
   CliError,
   type Command,
@@ -12,15 +12,15 @@ import {
   plain,
   table,
   UsageError,
-} from '@quorate/server/command-line'
-import { readGivenFile } from '@quorate/server/command-line/nodes'
+} from '@quorate/server/internal/command-line'
+import { readGivenFile } from '@quorate/server/internal/command-line/nodes'
 import {
   describeTolerance,
   findNode,
   forShell,
   noteInterruption,
   unlessAborted,
-} from '@quorate/server/commands'
+} from '@quorate/server/internal/commands'
 import { addConnectionOptions, quorate, withClient } from '../connection.ts'
 import { defaultPort } from '../port.ts'
 import { describeAbsence } from './absent-services.ts'

@@ -1,7 +1,7 @@
 // The files of a cluster that `quorate cluster` manages, and the corosync.conf with which it starts.
 
 import { managedMark, type NodeEntry } from '@quorate/privileged'
-import { corosyncPaths } from '@quorate/server/commands'
+import { corosyncPaths } from '@quorate/server/internal/commands'
 
 /** Places on a host with the Debian package. Tests provide others. */
 export const hostPaths = {

@@ -8,8 +8,8 @@ import { isIPv6 } from 'node:net'
 import { hostname, networkInterfaces } from 'node:os'
 import { join } from 'node:path'
 import { findDaemon } from '@quorate/corosync-ffi'
-import { CliError, plain, UsageError } from '@quorate/server/command-line'
-import { execute, readIfExists, replaceFile } from '@quorate/server/commands'
+import { CliError, plain, UsageError } from '@quorate/server/internal/command-line'
+import { execute, readIfExists, replaceFile } from '@quorate/server/internal/commands'
 import { findClusterId, formatClusterName, hostPaths, nodeNamePattern, sandboxCommand } from './conf.ts'
 import {
   type Invitation,

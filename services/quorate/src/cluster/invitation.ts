@@ -4,7 +4,7 @@
 
 import { createCipheriv, createDecipheriv, createHash, createHmac, randomBytes } from 'node:crypto'
 import { join } from 'node:path'
-import { readIfExists } from '@quorate/server/commands'
+import { readIfExists } from '@quorate/server/internal/commands'
 
 /** All parts are hexadecimal. */
 export interface JoinToken {

@@ -3,10 +3,10 @@
 
 import { isIPv6 } from 'node:net'
 import type { ClusterOperations } from '@quorate/client'
-import { errorOf, Node, NoResponse } from '@quorate/client/base'
+import { errorOf, Node, NoResponse } from '@quorate/client/internal'
 import { editNodeList, type NodeListChanges } from '@quorate/privileged'
-import { plain } from '@quorate/server/command-line'
-import { listValues, prepareCallsOf, readIfExists } from '@quorate/server/commands'
+import { plain } from '@quorate/server/internal/command-line'
+import { listValues, prepareCallsOf, readIfExists } from '@quorate/server/internal/commands'
 import { findClusterId, type HostPaths } from './conf.ts'
 
 /** The values with which a host asks the others. The service saves them, for the time before Corosync has started. */

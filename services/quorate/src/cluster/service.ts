@@ -1,6 +1,6 @@
 // The part of `quorate serve` that `quorate cluster` relies on.
 
-import { readIfExists } from '@quorate/server/commands'
+import { readIfExists } from '@quorate/server/internal/commands'
 import type { ServicePart } from '@quorate/server/internal'
 import { defineStatelessService } from '@quorate/server/internal'
 import { findClusterId, hostPaths } from './conf.ts'

@@ -5,11 +5,12 @@ import { once } from 'node:events'
 import { chownSync, existsSync, readFileSync } from 'node:fs'
 import { get } from 'node:https'
 import { type AbsentService, type NodeReport, ServiceError, type Status } from '@quorate/client'
-import { longWaitMs, pause, reasonOf, resultOf } from '@quorate/client/base'
+import { pause, reasonOf, resultOf } from '@quorate/client/base'
+import { longWaitMs } from '@quorate/client/internal'
 import type { Stored } from '@quorate/core/ports'
 import { editNodeList, leaveCluster } from '@quorate/privileged'
-import type { Io } from '@quorate/server/command-line'
-import { CliError, plain } from '@quorate/server/command-line'
+import type { Io } from '@quorate/server/internal/command-line'
+import { CliError, plain } from '@quorate/server/internal/command-line'
 import {
   announceWait,
   findServiceProblem,
@@ -20,7 +21,7 @@ import {
   replaceFile,
   unresponsive,
   withoutRepeats,
-} from '@quorate/server/commands'
+} from '@quorate/server/internal/commands'
 import { namesOwnRun, operatorSocket } from '../connection.ts'
 import { defaultPort } from '../port.ts'
 import { listAbsentServices } from './absent-services.ts'

@@ -1,10 +1,10 @@
 // `quorate doctor`: checks this host before and after the set-up. It needs no running service, and changes nothing.
 
 import { resolve } from 'node:path'
-import type { Io } from '@quorate/server/command-line'
-import { CliError, type Command, Option, plain, readEnvironment } from '@quorate/server/command-line'
-import { readNodeOptions } from '@quorate/server/command-line/nodes'
-import { announceWait, unlessAborted } from '@quorate/server/commands'
+import type { Io } from '@quorate/server/internal/command-line'
+import { CliError, type Command, Option, plain, readEnvironment } from '@quorate/server/internal/command-line'
+import { readNodeOptions } from '@quorate/server/internal/command-line/nodes'
+import { announceWait, unlessAborted } from '@quorate/server/internal/commands'
 import { hostPaths } from '../cluster/conf.ts'
 import { addConnectionOptions } from '../connection.ts'
 import { checkSynchronized } from './clocks.ts'

@@ -14,7 +14,7 @@ import {
   readIfExists,
   readLinks,
   readNodeList,
-} from '@quorate/server/commands'
+} from '@quorate/server/internal/commands'
 import { hostPaths, sandboxCommand } from '../cluster/conf.ts'
 import { listAddresses } from '../cluster/host.ts'
 import {

@@ -3,7 +3,7 @@
 import { constants } from 'node:fs'
 import { open, readdir, statfs } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import { formatBytes } from '@quorate/client/base'
+import { formatBytes } from '@quorate/client/internal'
 import { checkTimeoutMs, failed, ok, skipped, type Verdict, warning } from './findings.ts'
 
 const shm = '/dev/shm'

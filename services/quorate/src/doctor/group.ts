@@ -2,7 +2,7 @@
 
 import { existsSync } from 'node:fs'
 import { type ClientOptions, ServiceError, type Status } from '@quorate/client'
-import { explain, findServiceProblem, hasServiceUnit, unresponsive } from '@quorate/server/commands'
+import { explain, findServiceProblem, hasServiceUnit, unresponsive } from '@quorate/server/internal/commands'
 import { ClusterClient } from '../cluster/client.ts'
 import { hostPaths } from '../cluster/conf.ts'
 import { operatorSocket, quorate } from '../connection.ts'

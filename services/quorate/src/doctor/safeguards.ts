@@ -1,8 +1,9 @@
 // Tries what a healthy group never uses: the requests to other nodes, and Pacemaker's reports of fencing.
 
 import type { Status } from '@quorate/client'
-import { Node, type Nodes } from '@quorate/client/base'
-import { peerHint, probeAny } from '@quorate/server/commands'
+import type { Nodes } from '@quorate/client/base'
+import { Node } from '@quorate/client/internal'
+import { peerHint, probeAny } from '@quorate/server/internal/commands'
 import {
   checkTimeoutMs,
   failed,

@@ -1,8 +1,8 @@
 // Checks that other users and their jobs cannot read the secrets of Corosync and of the services.
 
 import { join } from 'node:path'
-import { quote } from '@quorate/server/command-line'
-import { isExposed, listSecretFiles, listServices } from '@quorate/server/commands'
+import { quote } from '@quorate/server/internal/command-line'
+import { isExposed, listSecretFiles, listServices } from '@quorate/server/internal/commands'
 import { hostPaths } from '../cluster/conf.ts'
 import { ok, skipped, type Verdict, warning } from './findings.ts'
 

@@ -7,7 +7,7 @@ import {
   findServiceProblem,
   listServices,
   unresponsive,
-} from '@quorate/server/commands'
+} from '@quorate/server/internal/commands'
 import { describeAbsence, listAbsentServices } from '../cluster/absent-services.ts'
 import type { ClusterClient } from '../cluster/client.ts'
 import { failed, ok, skipped, type Verdict, type Verdicts, warning } from './findings.ts'

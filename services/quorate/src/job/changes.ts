@@ -2,9 +2,9 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import { type JobClient, type JobInfo, type JobSpec, type QuotaUse, ServiceError } from '@quorate/client'
-import { findChainProblem, type Links, previewTimes } from '@quorate/jobs/spec'
-import type { Io } from '@quorate/server/command-line'
-import { CliError, plain } from '@quorate/server/command-line'
+import { findChainProblem, type Links, previewTimes } from '@quorate/jobs/internal/spec'
+import type { Io } from '@quorate/server/internal/command-line'
+import { CliError, plain } from '@quorate/server/internal/command-line'
 import { structuredPatch } from 'diff'
 import { nextTimesText } from './output.ts'
 import { type FileJob, type Jobs, yamlOf } from './yaml.ts'

@@ -1,8 +1,8 @@
 // `quorate job`: schedules commands, and shows how they ran.
 
 import { JobClient, type RunInfo, type RunStatus } from '@quorate/client'
-import { jobSpec } from '@quorate/jobs/spec'
-import type { Io } from '@quorate/server/command-line'
+import { jobSpec } from '@quorate/jobs/internal/spec'
+import type { Io } from '@quorate/server/internal/command-line'
 import {
   CliError,
   type Command,
@@ -11,7 +11,7 @@ import {
   quote,
   UsageError,
   wholeNumber,
-} from '@quorate/server/command-line'
+} from '@quorate/server/internal/command-line'
 import { addConnectionOptions, collect, withClient } from '../connection.ts'
 import { exportAndApply, importCommand } from './files.ts'
 import { follow } from './follow.ts'

@@ -2,8 +2,8 @@
 
 import { resolve } from 'node:path'
 import type { JobSpec } from '@quorate/client'
-import { jobSpec } from '@quorate/jobs/spec'
-import { quote } from '@quorate/server/command-line'
+import { jobSpec } from '@quorate/jobs/internal/spec'
+import { quote } from '@quorate/server/internal/command-line'
 import { problemsOf, yamlOf } from './yaml.ts'
 
 export interface CrontabOptions {

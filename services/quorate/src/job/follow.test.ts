@@ -1,5 +1,5 @@
 import type { JobClient, RunEvent, RunInfo } from '@quorate/client'
-import type { Io } from '@quorate/server/command-line'
+import type { Io } from '@quorate/server/internal/command-line'
 import { test } from 'uvu'
 import { equal, is } from 'uvu/assert'
 import { follow } from './follow.ts'

@@ -1,9 +1,9 @@
 // Follows a run until it has ended.
 
 import type { JobClient, RunInfo } from '@quorate/client'
-import type { Io } from '@quorate/server/command-line'
-import { plain } from '@quorate/server/command-line'
-import { announceWait } from '@quorate/server/commands'
+import type { Io } from '@quorate/server/internal/command-line'
+import { plain } from '@quorate/server/internal/command-line'
+import { announceWait } from '@quorate/server/internal/commands'
 import { messageOf, warnAbout } from './output.ts'
 
 /** If a run still waits after this time, `follow` says why, because the run may wait for hours. */

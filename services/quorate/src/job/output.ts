@@ -1,9 +1,9 @@
 // Jobs and their runs as text.
 
 import type { JobDetails, JobInfo, JobSpec, RunInfo } from '@quorate/client'
-import { formatElapsed } from '@quorate/jobs/spec'
-import type { Io } from '@quorate/server/command-line'
-import { plain, table } from '@quorate/server/command-line'
+import { formatElapsed } from '@quorate/jobs/internal/spec'
+import type { Io } from '@quorate/server/internal/command-line'
+import { plain, table } from '@quorate/server/internal/command-line'
 import { brief } from '../text.ts'
 import { toFileJob, yamlOf } from './yaml.ts'
 

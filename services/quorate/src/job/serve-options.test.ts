@@ -1,4 +1,4 @@
-import { createCli } from '@quorate/server/command-line'
+import { createCli } from '@quorate/server/internal/command-line'
 import { test } from 'uvu'
 import { equal, throws } from 'uvu/assert'
 import { addJobOptions } from './serve-options.ts'

@@ -3,8 +3,8 @@
 
 import type { JobKind, RunnerOptions } from '@quorate/jobs'
 import { jobKinds } from '@quorate/jobs/internal'
-import { jobSpec } from '@quorate/jobs/spec'
-import { type Command, InvalidArgumentError, wholeNumber } from '@quorate/server/command-line'
+import { jobSpec } from '@quorate/jobs/internal/spec'
+import { type Command, InvalidArgumentError, wholeNumber } from '@quorate/server/internal/command-line'
 
 export interface JobOptions {
   readonly privileged?: string | undefined

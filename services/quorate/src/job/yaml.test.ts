@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs'
-import { jobSpec } from '@quorate/jobs/spec'
+import { jobSpec } from '@quorate/jobs/internal/spec'
 import { test } from 'uvu'
 import { equal, is, ok, throws } from 'uvu/assert'
 import { readJobs, yamlOf } from './yaml.ts'

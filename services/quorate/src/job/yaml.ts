@@ -1,9 +1,9 @@
 // Jobs as a YAML file.
 
 import type { JobInfo, JobSpec } from '@quorate/client'
-import { encodeJson } from '@quorate/client/base'
-import { type jobSpec, jobSpecs } from '@quorate/jobs/spec'
-import { CliError } from '@quorate/server/command-line'
+import { encodeJson } from '@quorate/client/internal'
+import { type jobSpec, jobSpecs } from '@quorate/jobs/internal/spec'
+import { CliError } from '@quorate/server/internal/command-line'
 import { parse, stringify, type YAMLParseError } from 'yaml'
 
 /** A job in a file. Without `paused`, applying the file neither pauses nor resumes it. */

@@ -1,9 +1,9 @@
 // `quorate kv`: reads and changes keys of the configuration store from the shell.
 
 import { decodeValue, type KeyChange, type KeyValue, StoreClient } from '@quorate/client'
-import type { Io } from '@quorate/server/command-line'
-import { CliError, type Command, Option, plain, UsageError, wholeNumber } from '@quorate/server/command-line'
-import { durationUpTo } from '@quorate/server/commands'
+import type { Io } from '@quorate/server/internal/command-line'
+import { CliError, type Command, Option, plain, UsageError, wholeNumber } from '@quorate/server/internal/command-line'
+import { durationUpTo } from '@quorate/server/internal/commands'
 import { addConnectionOptions, withClient } from '../connection.ts'
 import { followCommand } from './follow.ts'
 import { historyCommands } from './history.ts'

@@ -2,8 +2,8 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type ImportedKey, type ImportedLease, ServiceError, type StoreClient } from '@quorate/client'
-import type { Io } from '@quorate/server/command-line'
-import { CliError, UsageError } from '@quorate/server/command-line'
+import type { Io } from '@quorate/server/internal/command-line'
+import { CliError, UsageError } from '@quorate/server/internal/command-line'
 import { encodeKey, keyBytes, showName, showValue, withPrefix } from '@quorate/store/internal'
 import { EtcdClient, type EtcdKey } from './etcd-client.ts'
 import type { EtcdOptions } from './etcd-options.ts'

@@ -2,7 +2,7 @@
 
 import { isUtf8 } from 'node:buffer'
 import type { KeyContent } from '@quorate/client'
-import { CliError } from '@quorate/server/command-line'
+import { CliError } from '@quorate/server/internal/command-line'
 import { keyContent } from '@quorate/store/internal'
 
 /** Checks the whole file before anything is changed. */

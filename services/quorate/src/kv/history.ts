@@ -1,8 +1,8 @@
 // `quorate kv history`, `rollback` and `compact`.
 
 import { decodeValue, type KeyRevision, StoreClient } from '@quorate/client'
-import type { Io } from '@quorate/server/command-line'
-import { CliError, type Command, table, wholeNumber } from '@quorate/server/command-line'
+import type { Io } from '@quorate/server/internal/command-line'
+import { CliError, type Command, table, wholeNumber } from '@quorate/server/internal/command-line'
 import { collect, withClient } from '../connection.ts'
 import { describeValue } from './output.ts'
 

@@ -23,7 +23,7 @@ import {
 } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
-import { CliError } from '@quorate/server/command-line'
+import { CliError } from '@quorate/server/internal/command-line'
 
 const ownFolder = '.quorate'
 

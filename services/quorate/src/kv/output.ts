@@ -1,8 +1,8 @@
 // Keys and values for people.
 
 import type { KeyContent, KeyName } from '@quorate/client'
-import type { Io } from '@quorate/server/command-line'
-import { plain } from '@quorate/server/command-line'
+import type { Io } from '@quorate/server/internal/command-line'
+import { plain } from '@quorate/server/internal/command-line'
 import { brief } from '../text.ts'
 
 export const countKeys = (count: number): string =>

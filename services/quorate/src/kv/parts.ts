@@ -2,8 +2,8 @@
 // check all parts, and only then it changes anything.
 
 import { type KeyContent, ServiceError } from '@quorate/client'
-import type { Io } from '@quorate/server/command-line'
-import { CliError, plain } from '@quorate/server/command-line'
+import type { Io } from '@quorate/server/internal/command-line'
+import { CliError, plain } from '@quorate/server/internal/command-line'
 import { countKeys } from './output.ts'
 
 /** A part takes no further key beyond these. */

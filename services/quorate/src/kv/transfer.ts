@@ -1,8 +1,8 @@
 // `quorate kv export` and `import`. A file has one key on each line, as JSON.
 
 import { StoreClient } from '@quorate/client'
-import type { Io } from '@quorate/server/command-line'
-import { type Command, UsageError } from '@quorate/server/command-line'
+import type { Io } from '@quorate/server/internal/command-line'
+import { type Command, UsageError } from '@quorate/server/internal/command-line'
 import { withClient } from '../connection.ts'
 import { describeFile, readFileOrInput } from '../text.ts'
 import { addEtcdOptions, readEtcdOptions } from './etcd-options.ts'

@@ -6,8 +6,8 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import type { Writable } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Io } from '@quorate/server/command-line'
-import { sameSignalMs } from '@quorate/server/command-line'
+import type { Io } from '@quorate/server/internal/command-line'
+import { sameSignalMs } from '@quorate/server/internal/command-line'
 
 /** How long to wait before checking whether the whole group has received a signal. */
 const groupSignalMs = 100

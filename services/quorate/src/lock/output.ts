@@ -1,7 +1,7 @@
 // Locks and leaders as text.
 
 import type { LockInfo, RequestInfo } from '@quorate/client'
-import { plain } from '@quorate/server/command-line'
+import { plain } from '@quorate/server/internal/command-line'
 import { brief } from '../text.ts'
 
 /** Describes a lock in one line, such as `backup: held by ann:9f0c (token 17); 2 waiting`. */

@@ -3,8 +3,8 @@
 
 import { type Lock, type LockClient, ServiceError, type Session, type Want } from '@quorate/client'
 import { pause } from '@quorate/client/base'
-import type { Io } from '@quorate/server/command-line'
-import { announceWait } from '@quorate/server/commands'
+import type { Io } from '@quorate/server/internal/command-line'
+import { announceWait } from '@quorate/server/internal/commands'
 import { holdersText } from './output.ts'
 
 /** Pause before a request is repeated. */

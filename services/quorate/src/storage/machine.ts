@@ -7,10 +7,10 @@ import { extname, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import type { Machine } from '@quorate/core'
 import type { Stored } from '@quorate/core/ports'
-import { UsageError } from '@quorate/server/command-line'
-import type { LoadedMachine } from '@quorate/server/commands'
+import { UsageError } from '@quorate/server/internal/command-line'
+import type { LoadedMachine } from '@quorate/server/internal/commands'
 
-type Tools = typeof import('@quorate/core/tools')
+type Tools = typeof import('@quorate/core/internal/tools')
 
 /** Returns the machine that the options name. Default: the machine of `quorate serve`. */
 export async function chooseMachine(
@@ -33,7 +33,7 @@ async function loadOwn(stored: Stored): Promise<Machine> {
 }
 
 async function toolsOf(path: string): Promise<Tools> {
-  const tools = '@quorate/core/tools'
+  const tools = '@quorate/core/internal/tools'
   try {
     return await import(pathToFileURL(createRequire(path).resolve(tools)).href)
   } catch (error) {

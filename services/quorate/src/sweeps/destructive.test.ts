@@ -2,7 +2,7 @@
 // run must have failed in the same words. from-etcd.long.test.ts does this with a real etcd.
 
 import { JobClient, StoreClient } from '@quorate/client'
-import type { AnyCommand, Io } from '@quorate/server/command-line'
+import type { AnyCommand, Io } from '@quorate/server/internal/command-line'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
 import { takeSample } from '../../../../test/support/sample.ts'

@@ -2,7 +2,7 @@
 // work. So one call may end in each turn of the event loop, and one more may pass a long read.
 
 import { mock } from 'node:test'
-import { frameLimits } from '@quorate/client/base'
+import { frameLimits } from '@quorate/client/internal'
 import { Dispatcher } from '@quorate/server/internal'
 import { test } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'

@@ -3,7 +3,7 @@
 //
 // An argument selects cases by their names, as a regular expression.
 
-import { holdMsMax } from '@quorate/client/base'
+import { holdMsMax } from '@quorate/client/internal'
 import { test } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
 import { readRoutes } from '../../../../test/support/openapi.ts'

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { Random } from '@quorate/testkit/simulation'
+import { Random } from '@quorate/testkit/internal/simulation'
 import { test } from 'uvu'
 import { SortedRows } from './sorted-rows.ts'
 

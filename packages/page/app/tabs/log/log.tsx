@@ -1,7 +1,7 @@
 // The log as it grows, and the state after any of its entries.
 
 import type { LogRecord, ServiceError } from '@quorate/client'
-import { isRenewal } from '@quorate/client/base'
+import { isRenewal } from '@quorate/client/internal'
 import type { JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { denialOf, nodes, status, useQuery, useWatch } from '../../group/group.ts'

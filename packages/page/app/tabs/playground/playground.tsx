@@ -1,6 +1,6 @@
 // The tab Playground: buttons that cause faults, and the logs and events of the three nodes side by side.
 
-import { formatBytes } from '@quorate/client/base'
+import { formatBytes } from '@quorate/client/internal'
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import type {

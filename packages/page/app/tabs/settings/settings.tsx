@@ -1,7 +1,7 @@
 // The tab Settings: the settings of the group, and those of the node that responds.
 
 import type { Setting } from '@quorate/client'
-import { describeSource } from '@quorate/client/shared'
+import { describeSource } from '@quorate/client/internal/shared'
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { nodes, now, useCommand, useLast, useQuery } from '../../group/group.ts'

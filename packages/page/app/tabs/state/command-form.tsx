@@ -1,6 +1,7 @@
 // A form for each command that a service exposes. The OpenAPI document has their roles and schemas.
 
-import { plainJson, resultOf, ServiceCalls } from '@quorate/client/base'
+import { resultOf } from '@quorate/client/base'
+import { plainJson, ServiceCalls } from '@quorate/client/internal'
 import type { JSX } from 'preact'
 import { useId, useState } from 'preact/hooks'
 import { denialOf, type Fetched, status, useCommand, useQuery } from '../../group/group.ts'

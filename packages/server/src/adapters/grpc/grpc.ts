@@ -6,7 +6,7 @@
 import type { ServerHttp2Stream } from 'node:http2'
 import { constants, createServer, type IncomingHttpHeaders, type ServerHttp2Session } from 'node:http2'
 import type { Socket } from 'node:net'
-import { TransientMap } from '@quorate/client/base'
+import { TransientMap } from '@quorate/client/internal'
 import { type Admission, anonymous, readToken } from '../../access/admission.ts'
 import type { Backpressure } from '../../overload/backpressure.ts'
 import type { CallMemory } from '../../overload/call-memory.ts'

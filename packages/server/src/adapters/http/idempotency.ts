@@ -2,7 +2,7 @@
 // https://datatracker.ietf.org/doc/draft-ietf-httpapi-idempotency-key-header/
 
 import type { IncomingHttpHeaders } from 'node:http'
-import type { CallOptions } from '@quorate/client/base'
+import type { CallOptions } from '@quorate/client/internal'
 import { z } from 'zod'
 import type { CallRequest } from '../../dispatch/request.ts'
 import { RequestError } from '../../errors.ts'

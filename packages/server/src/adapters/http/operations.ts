@@ -1,7 +1,7 @@
 // The routes of operations. The body of each request is the input.
 
 import { Readable } from 'node:stream'
-import { typedJson } from '@quorate/client/base'
+import { typedJson } from '@quorate/client/internal'
 import type { FastifyReply } from 'fastify'
 import type { Dispatcher } from '../../dispatch/dispatcher.ts'
 import type { Target } from '../../dispatch/services.ts'

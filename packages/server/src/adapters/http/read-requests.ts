@@ -1,7 +1,7 @@
 // Reads the path, query and body of a request. A route receives exactly what the client meant, or the request is
 // rejected.
 
-import { type Codec, parseJson, placeholder, plainJson, typedJson } from '@quorate/client/base'
+import { type Codec, parseJson, placeholder, plainJson, typedJson } from '@quorate/client/internal'
 import type { FastifyInstance, FastifyRequest, FastifySchemaCompiler } from 'fastify'
 import secureJson from 'secure-json-parse'
 import type { z } from 'zod'

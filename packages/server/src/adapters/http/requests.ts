@@ -1,8 +1,8 @@
 // An HTTP request as the dispatcher sees it.
 
 import type { Identity } from '@quorate/client'
-import type { Codec } from '@quorate/client/base'
-import { plainJson, typedJson } from '@quorate/client/base'
+import type { Codec } from '@quorate/client/internal'
+import { plainJson, typedJson } from '@quorate/client/internal'
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { anonymous, findAddress } from '../../access/admission.ts'
 import type { CallRequest, Peer } from '../../dispatch/request.ts'

@@ -1,6 +1,6 @@
 // Schemas that the routes of all services share. The OpenAPI document is generated from them.
 
-import { holdMsMax } from '@quorate/client/base'
+import { holdMsMax } from '@quorate/client/internal'
 import type {
   FastifyBaseLogger,
   FastifyInstance,

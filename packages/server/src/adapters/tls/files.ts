@@ -3,7 +3,7 @@
 import { X509Certificate } from 'node:crypto'
 import { EventEmitter } from 'node:events'
 import { readFileSync } from 'node:fs'
-import { createPairContext } from '@quorate/client/system-trust'
+import { createPairContext } from '@quorate/client/internal/system-trust'
 
 export interface TlsPair {
   readonly cert: Buffer | string

@@ -3,7 +3,7 @@
 import type { Socket } from 'node:net'
 import { Readable } from 'node:stream'
 import type { Identity } from '@quorate/client'
-import { formatMessage, holdMsMax, plainJson, streamWindowBytes, typedJson } from '@quorate/client/base'
+import { formatMessage, holdMsMax, plainJson, streamWindowBytes, typedJson } from '@quorate/client/internal'
 import { z } from 'zod'
 import { type Admission, type Admitted, anonymous, findAddress } from '../../access/admission.ts'
 import type { Dispatcher, DispatcherOptions } from '../../dispatch/dispatcher.ts'

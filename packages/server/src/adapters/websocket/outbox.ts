@@ -3,7 +3,7 @@
 // Short messages go first. Long responses and streams take turns with their parts, and only a small window of these is on
 // the way. Otherwise, the renewal of a lock would wait behind the megabytes that kernels and proxies buffer.
 
-import { messageSeparator } from '@quorate/client/base'
+import { messageSeparator } from '@quorate/client/internal'
 import type { WebSocket } from 'ws'
 import type { FairScheduler } from '../../overload/fair-scheduler.ts'
 import type { PacedSocket } from '../../overload/paced-socket.ts'

@@ -3,7 +3,7 @@
 // The handshake is an ordinary route, so that it passes the checks and limits of HTTP. A listener for the event `upgrade`
 // would bypass them, and would also take the requests of clients that only offer `h2c`, as Java's does.
 
-import { frameLimits, webSocketPath } from '@quorate/client/base'
+import { frameLimits, webSocketPath } from '@quorate/client/internal'
 import { QuorateError } from '@quorate/core'
 import { WebSocketServer } from 'ws'
 import { z } from 'zod'

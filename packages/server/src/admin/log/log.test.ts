@@ -1,7 +1,8 @@
 // The log and past states over HTTP, for a service of two parts.
 
 import type { LogRecord } from '@quorate/client'
-import { connectAdmin, Nodes } from '@quorate/client/base'
+import { Nodes } from '@quorate/client/base'
+import { connectAdmin } from '@quorate/client/internal'
 import { combine, defineMachine, Rejection, Table } from '@quorate/core'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'

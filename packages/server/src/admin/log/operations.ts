@@ -1,9 +1,9 @@
 // The last commands, who submitted them, what they did, and the state after each.
 
 import type { LogRecord, StateChange } from '@quorate/client'
-import { isRenewal } from '@quorate/client/base'
+import { isRenewal } from '@quorate/client/internal'
 import type { History, HistoryEntry } from '@quorate/core'
-import { asJson } from '@quorate/core/tools'
+import { asJson } from '@quorate/core/internal/tools'
 import { z } from 'zod'
 import { RequestError } from '../../errors.ts'
 import { Quota, searchMs } from '../../overload/limits.ts'

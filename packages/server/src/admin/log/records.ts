@@ -3,7 +3,7 @@
 
 import type { LogRecord } from '@quorate/client'
 import type { HistoryEntry, HistoryRecord } from '@quorate/core'
-import { asJson } from '@quorate/core/tools'
+import { asJson } from '@quorate/core/internal/tools'
 
 /** Inputs and results are shortened to this many characters. */
 const lengthMax = 2_000

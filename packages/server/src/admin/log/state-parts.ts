@@ -2,7 +2,7 @@
 
 import type { StatePart } from '@quorate/client'
 import { Table } from '@quorate/core'
-import { asJson } from '@quorate/core/tools'
+import { asJson } from '@quorate/core/internal/tools'
 
 /** Stands for a part that does not exist. */
 export const nothing = Symbol('nothing')

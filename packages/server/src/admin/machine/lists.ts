@@ -3,7 +3,7 @@
 
 import type { EffectInfo, MachineList, TableRow, TimerInfo } from '@quorate/client'
 import type { IndexKey, Replica, Table } from '@quorate/core'
-import { asJson } from '@quorate/core/tools'
+import { asJson } from '@quorate/core/internal/tools'
 
 export interface Search {
   /** Empty selects everything. */

@@ -3,7 +3,7 @@
 
 import type { MachineShapes } from '@quorate/client'
 import { type Machine, type Replica, Table } from '@quorate/core'
-import { asJson, listIndexes } from '@quorate/core/tools'
+import { asJson, listIndexes } from '@quorate/core/internal/tools'
 import { z } from 'zod'
 import { RequestError } from '../../errors.ts'
 import type { QueryCall } from '../../service/call.ts'

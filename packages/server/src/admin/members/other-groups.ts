@@ -1,7 +1,7 @@
 // The services of a cluster tell each other their voters, so that no host is removed while one of them needs its vote.
 // They share one process group for this. It thus also works on a host that does not run the other service.
 
-import { parseJson } from '@quorate/client/base'
+import { parseJson } from '@quorate/client/internal'
 import type { Member, Replica, Transport } from '@quorate/core'
 import type { Channel, TransportEvent } from '@quorate/core/ports'
 import { z } from 'zod'

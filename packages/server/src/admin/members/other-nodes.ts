@@ -2,7 +2,7 @@
 
 import { isIPv6 } from 'node:net'
 import type { NodeReport } from '@quorate/client'
-import { errorOf, Node, NoResponse } from '@quorate/client/base'
+import { errorOf, Node, NoResponse } from '@quorate/client/internal'
 import { findCa } from '../../adapters/tls/ca.ts'
 import type { Endpoint } from '../../adapters/tls/endpoint.ts'
 import { RequestError } from '../../errors.ts'

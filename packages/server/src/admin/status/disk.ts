@@ -1,7 +1,7 @@
 // Warns if a node has no disk, and before its disk is full. A replica whose disk is full stops.
 
 import { statfs } from 'node:fs/promises'
-import { formatBytes } from '@quorate/client/base'
+import { formatBytes } from '@quorate/client/internal'
 import { phrase } from '../../service/cli-name.ts'
 import type { FoundProblem } from '../../service/reports.ts'
 import type { ServiceNode } from '../../service/service-node.ts'

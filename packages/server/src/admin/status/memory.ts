@@ -1,6 +1,6 @@
 // Shows the size of the replicated state, and warns before it reaches its limit (docs/core/memory.md).
 
-import { formatBytes } from '@quorate/client/base'
+import { formatBytes } from '@quorate/client/internal'
 import type { StateMemory } from '@quorate/core'
 import { findPoolBytesMax, userShare } from '@quorate/core/internal'
 import { addGauges } from '../../service/metrics.ts'

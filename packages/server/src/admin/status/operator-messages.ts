@@ -2,7 +2,7 @@
 // may need a decision by the operator: see docs/deploy.md, section 3.
 
 import type { Problem } from '@quorate/client'
-import { formatBytes } from '@quorate/client/base'
+import { formatBytes } from '@quorate/client/internal'
 import { describeObstacle as describe, type Obstacle, type Replica, type ReplicaStatus } from '@quorate/core'
 import { cliName } from '../../service/cli-name.ts'
 import { describeWithQdevice } from './qdevice.ts'

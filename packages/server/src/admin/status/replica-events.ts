@@ -1,6 +1,6 @@
 // Turns the events of a replica into those of the timeline.
 
-import { formatBytes } from '@quorate/client/base'
+import { formatBytes } from '@quorate/client/internal'
 import { describeWarning, type Replica, type ReplicaEventMap } from '@quorate/core'
 import type { NewEvent } from '../../service/reports.ts'
 import type { GroupStatus } from './group-status.ts'

@@ -2,7 +2,7 @@
 // without a majority, and delay no command.
 
 import type { NodeReport } from '@quorate/client'
-import { parseJson } from '@quorate/client/base'
+import { parseJson } from '@quorate/client/internal'
 import type { Transport, View } from '@quorate/core'
 import type { Channel, Delivery, TransportEvent } from '@quorate/core/ports'
 import type { NewEvent } from '../../service/reports.ts'

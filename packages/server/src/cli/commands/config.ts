@@ -1,8 +1,9 @@
 // The command `config`, for `quorate` and for the CLI of every other service.
 
 import type { Setting } from '@quorate/client'
-import { connectAdmin, type Nodes } from '@quorate/client/base'
-import { describeSource } from '@quorate/client/shared'
+import type { Nodes } from '@quorate/client/base'
+import { connectAdmin } from '@quorate/client/internal'
+import { describeSource } from '@quorate/client/internal/shared'
 import { CliError, type Command, plain, table, UsageError } from '../command-line/index.ts'
 import type { Shell } from './shell.ts'
 

@@ -3,7 +3,8 @@
 // The token stays in this process, and is sent only over TLS.
 
 import type { Delegation, Permissions } from '@quorate/client'
-import { failureOf, Node, type NodeResponse, NoResponse, pause } from '@quorate/client/base'
+import { type NodeResponse, pause } from '@quorate/client/base'
+import { failureOf, Node, NoResponse } from '@quorate/client/internal'
 import { generateToken, hashToken } from '../../access/tokens.ts'
 import { cliName } from '../../service/cli-name.ts'
 import { plain } from '../command-line/index.ts'

@@ -2,7 +2,7 @@
 
 import { pathToFileURL } from 'node:url'
 import type { ForcedGroup } from '@quorate/client'
-import { failureOf, Node, NoResponse } from '@quorate/client/base'
+import { failureOf, Node, NoResponse } from '@quorate/client/internal'
 import type { ForceOrder } from '@quorate/core'
 import {
   CliError,

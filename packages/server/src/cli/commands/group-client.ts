@@ -1,7 +1,8 @@
 // The client of the commands that concern the whole group.
 
 import type { AdminClient, ClientOptions, Status, VotersResponse } from '@quorate/client'
-import { connectAdmin, Nodes } from '@quorate/client/base'
+import { Nodes } from '@quorate/client/base'
+import { connectAdmin } from '@quorate/client/internal'
 
 export interface VotersRequest {
   readonly add: readonly number[]

@@ -1,6 +1,6 @@
 // Tries a way to a node before an emergency depends on it.
 
-import { errorOf, type Node, type NodeRequest, NoResponse } from '@quorate/client/base'
+import { errorOf, type Node, type NodeRequest, NoResponse } from '@quorate/client/internal'
 
 /**
  * Sends a request to all nodes concurrently. Returns `null` as soon as one responds with the status, and otherwise the

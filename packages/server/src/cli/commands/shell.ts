@@ -2,7 +2,8 @@
 
 import { once } from 'node:events'
 import { type ClientOptions, type Permissions, ServiceError } from '@quorate/client'
-import { longWaitMs, type Nodes } from '@quorate/client/base'
+import type { Nodes } from '@quorate/client/base'
+import { longWaitMs } from '@quorate/client/internal'
 import type { Machine } from '@quorate/core'
 import type { Stored } from '@quorate/core/ports'
 import { type AnyCommand, CliError, plain } from '../command-line/index.ts'
@@ -39,7 +40,7 @@ export interface ServiceInfo {
 export interface LoadedMachine {
   readonly machine: Machine
   /** The tools of the machine's own copy of `@quorate/core`, if that may be another one. */
-  readonly tools?: typeof import('@quorate/core/tools')
+  readonly tools?: typeof import('@quorate/core/internal/tools')
 }
 
 /** The CLI that has the commands. */

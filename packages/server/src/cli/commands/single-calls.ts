@@ -1,7 +1,8 @@
 // Typed requests for code that chooses the node itself, such as a probe. All other code uses `connect`.
 
 import type { AdminOperations, ServiceTypes } from '@quorate/client'
-import { type InputOf, type NodeResponse, type Request, type ResultOf, resultOf } from '@quorate/client/base'
+import { type NodeResponse, type Request, resultOf } from '@quorate/client/base'
+import type { InputOf, ResultOf } from '@quorate/client/internal'
 
 export interface SingleCall<Result> {
   readonly request: Pick<Request, 'method' | 'path' | 'body'>

@@ -1,7 +1,8 @@
 // The command `status`: the group as one of its nodes sees it.
 
 import type { NodeReport, Status } from '@quorate/client'
-import { askMajority, connectAdmin, type Nodes } from '@quorate/client/base'
+import type { Nodes } from '@quorate/client/base'
+import { askMajority, connectAdmin } from '@quorate/client/internal'
 import { CliError, type Command, plain, table } from '../command-line/index.ts'
 import type { Shell } from './shell.ts'
 import { describeUpgrade, formatVersion, isRollingOut } from './upgrade.ts'

@@ -2,7 +2,8 @@
 
 import type { IdentityInfo, Prefixes } from '@quorate/client'
 import { ServiceError } from '@quorate/client'
-import { connectAdmin, type Nodes } from '@quorate/client/base'
+import type { Nodes } from '@quorate/client/base'
+import { connectAdmin } from '@quorate/client/internal'
 import { generateToken, hashToken } from '../../access/tokens.ts'
 import { duration } from '../command-line/duration.ts'
 import {

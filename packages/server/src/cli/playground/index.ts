@@ -1,4 +1,4 @@
-// Public exports of `@quorate/server/playground`: the parts of `--dev`, for a playground with a tour or another stage.
+// Exports of `@quorate/server/internal/playground`: the parts of `--dev`, for a playground with a tour or another stage.
 
 export { openLog } from '../log.ts'
 export { nodeids, Playground, type TourStep } from './playground.ts'

@@ -2,7 +2,7 @@
 // transfers, which are otherwise too fast to watch.
 
 import type { InspectedEntry, Machine, Storage, Transport } from '@quorate/core'
-import { asJson } from '@quorate/core/tools'
+import { asJson } from '@quorate/core/internal/tools'
 import type { PlaygroundEntry, PlaygroundReport } from '@quorate/page'
 import type { NodeOptions, OpenNode } from '../../node/node.ts'
 

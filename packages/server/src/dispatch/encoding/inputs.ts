@@ -1,6 +1,6 @@
 // The inputs of operations: how a request's JSON becomes a value.
 
-import { type Codec, fromPlainForm, plainJson } from '@quorate/client/base'
+import { type Codec, fromPlainForm, plainJson } from '@quorate/client/internal'
 import { QuorateError, type Schema } from '@quorate/core'
 import { parseInput as parseWithSchema } from '@quorate/core/internal'
 import { RequestError, ServiceBug } from '../../errors.ts'

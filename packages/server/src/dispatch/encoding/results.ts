@@ -2,7 +2,7 @@
 // they share its JSON.
 
 import type { Change } from '@quorate/client'
-import { type Codec, plainJson } from '@quorate/client/base'
+import { type Codec, plainJson } from '@quorate/client/internal'
 import type { Schema } from '@quorate/core'
 import { ServiceBug } from '../../errors.ts'
 import type { AnyOperation } from '../../service/operation.ts'

@@ -2,7 +2,7 @@
 
 import { setImmediate as turn } from 'node:timers/promises'
 import { type Change, connect } from '@quorate/client'
-import { streamWindowBytes } from '@quorate/client/base'
+import { streamWindowBytes } from '@quorate/client/internal'
 import { declareEvents, defineMachine, Table } from '@quorate/core'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'

@@ -1,7 +1,7 @@
 // Opens the stream of a watch.
 
 import type { Readable } from 'node:stream'
-import { typedJson } from '@quorate/client/base'
+import { typedJson } from '@quorate/client/internal'
 import { Selection } from '@quorate/core/internal'
 import type { WatchCall } from '../../service/call.ts'
 import type { Feed, Followed, FollowedEvents, Since, WatchOperation } from '../../service/operation.ts'

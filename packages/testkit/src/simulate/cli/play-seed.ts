@@ -2,7 +2,7 @@
 
 import { extname } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { UsageError } from '@quorate/server/command-line'
+import { UsageError } from '@quorate/server/internal/command-line'
 import { describePlan, type FailedPlan, isFailedPlan, shrink } from '../../virtual/service/plan.ts'
 import type { SimulateOptions, SimulationResult } from '../replicas/simulate.ts'
 

@@ -2,7 +2,7 @@
 
 import { extname, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { UsageError } from '@quorate/server/command-line'
+import { UsageError } from '@quorate/server/internal/command-line'
 import { addCounts, findFutileCommands } from '../command-counts.ts'
 import type { SimulationResult } from '../replicas/simulate.ts'
 import { becomeWorker, runJobs } from '../workers.ts'

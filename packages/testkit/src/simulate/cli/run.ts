@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs'
 import inspector from 'node:inspector'
 import { availableParallelism } from 'node:os'
-import { createCli, Option, runCli, UsageError, wholeNumber } from '@quorate/server/command-line'
+import { createCli, Option, runCli, UsageError, wholeNumber } from '@quorate/server/internal/command-line'
 import type { ReplicaEventKind } from '../replicas/census.ts'
 import type { WorldEventKind } from '../world/statistics.ts'
 import { defaultShrinkMs, describeNeverRan, playSeeds } from './run-simulation.ts'

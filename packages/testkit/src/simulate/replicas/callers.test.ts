@@ -1,7 +1,7 @@
 // Tests can act as callers. A simulation in which a command is always denied must not pass.
 
 import { Rejection } from '@quorate/core'
-import { defineMachine } from '@quorate/core/simulation'
+import { defineMachine } from '@quorate/core/internal/simulation'
 import { test } from 'uvu'
 import { equal, is, ok, throws } from 'uvu/assert'
 import { MachineStage } from '../../machine/machine-stage.ts'

@@ -7,7 +7,7 @@ import {
   type Output,
   type State,
   sameVoters,
-} from '@quorate/core/simulation'
+} from '@quorate/core/internal/simulation'
 import { Statistics, type WorldEventKind } from '../world/statistics.ts'
 import type { Step } from './step.ts'
 

@@ -9,7 +9,7 @@ import {
   type Machine,
   MachineView,
   unknownName,
-} from '@quorate/core/simulation'
+} from '@quorate/core/internal/simulation'
 import { denseFaults } from '../world/fault-plan.ts'
 import type { AnySimulateOptions } from './simulate.ts'
 

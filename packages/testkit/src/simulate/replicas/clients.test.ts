@@ -7,7 +7,7 @@ import {
   type Incarnation,
   type Machine,
   noBallot,
-} from '@quorate/core/simulation'
+} from '@quorate/core/internal/simulation'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { ObservedState } from './clients.ts'

@@ -11,8 +11,8 @@ import {
   MachineView,
   ReplicatedState,
   withCaller,
-} from '@quorate/core/simulation'
-import { commandsOf } from '@quorate/core/tools'
+} from '@quorate/core/internal/simulation'
+import { commandsOf } from '@quorate/core/internal/tools'
 import { show } from '../../checker/explain.ts'
 import { type Model, type RecordedOperation, unknownOutput } from '../../checker/history.ts'
 import { violationInOrder } from '../../checker/known-order.ts'

@@ -1,6 +1,6 @@
 // The cluster manager of a group with the policy `votequorum`. It fences nodes, and stops them for maintenance.
 
-import { handOverOf } from '@quorate/core/simulation'
+import { handOverOf } from '@quorate/core/internal/simulation'
 import type { Random } from '../world/random.ts'
 import type { Group } from './group.ts'
 import type { Replica } from './replica.ts'

@@ -8,7 +8,7 @@ import {
   noBallot,
   type Output,
   type VoterSet,
-} from '@quorate/core/simulation'
+} from '@quorate/core/internal/simulation'
 import type { Step } from './step.ts'
 
 type Install = Extract<Extract<Output, { type: 'send' }>['message'], { type: 'install' }>

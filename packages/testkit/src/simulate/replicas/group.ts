@@ -12,7 +12,7 @@ import {
   type ReplicatedState,
   type StoreId,
   type VoterSet,
-} from '@quorate/core/simulation'
+} from '@quorate/core/internal/simulation'
 import type { Place } from '../world/process.ts'
 import type { Random } from '../world/random.ts'
 import type { World } from '../world/world.ts'

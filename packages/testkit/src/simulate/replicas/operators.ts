@@ -2,7 +2,7 @@
 // install a newer build on a few nodes at a time.
 
 import type { ReplicaBounds, ReplicaLimits, ReplicaTimeouts, VoterSet } from '@quorate/core'
-import { allVoters, findConflict, type Machine, sameNodes, unite } from '@quorate/core/simulation'
+import { allVoters, findConflict, type Machine, sameNodes, unite } from '@quorate/core/internal/simulation'
 import type { Random } from '../world/random.ts'
 import type { Group } from './group.ts'
 import type { Replica } from './replica.ts'

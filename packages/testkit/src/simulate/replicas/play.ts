@@ -1,6 +1,6 @@
 // Plays one run: replicas in a simulated world, with clients, operators and wrongly configured nodes (strangers).
 
-import type { Loop, Machine } from '@quorate/core/simulation'
+import type { Loop, Machine } from '@quorate/core/internal/simulation'
 import { type Plan, type RunOptions, type RunResult, runPlan, wholePlan } from '../run.ts'
 import { RejectedWrite } from '../world/disk.ts'
 import type { FaultPlan } from '../world/fault-plan.ts'

@@ -2,7 +2,7 @@
 // in one epoch, with one log and one time of day, all requests of clients have a response, and all orders to change the
 // voters are carried out or outdated.
 
-import { awaitsVote, type State } from '@quorate/core/simulation'
+import { awaitsVote, type State } from '@quorate/core/internal/simulation'
 import type { World } from '../world/world.ts'
 import type { Group } from './group.ts'
 import type { Generation } from './invariants/generations.ts'

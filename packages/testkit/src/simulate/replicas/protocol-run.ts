@@ -9,7 +9,7 @@ import {
   type Index,
   type Machine,
   type ReplicatedState,
-} from '@quorate/core/simulation'
+} from '@quorate/core/internal/simulation'
 import { type Plan, type Shrunk, shrink } from '../run.ts'
 import { mixSeeds, Random } from '../world/random.ts'
 import type { Group, Workload } from './group.ts'

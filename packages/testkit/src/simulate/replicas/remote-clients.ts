@@ -2,7 +2,7 @@
 // after a commit. So they repeat each command through any replica, and old copies arrive at any later time.
 
 import type { Context } from '@quorate/core'
-import { type KeyedInput, keyedCommand } from '@quorate/core/simulation'
+import { type KeyedInput, keyedCommand } from '@quorate/core/internal/simulation'
 import type { Random } from '../world/random.ts'
 import type { Group } from './group.ts'
 import type { SubmitResult, Replica } from './replica.ts'

@@ -13,7 +13,7 @@ import {
   type MachineFailure,
   type Notice,
   type State,
-} from '@quorate/core/simulation'
+} from '@quorate/core/internal/simulation'
 import type { Place, Subject } from '../world/process.ts'
 import { engineOptions, type Group } from './group.ts'
 import type { Step } from './step.ts'

@@ -2,7 +2,7 @@
 // found and shrunk, and the shrunk plan must fail again.
 
 import { QuorateError, Rejection } from '@quorate/core'
-import { defineMachine } from '@quorate/core/simulation'
+import { defineMachine } from '@quorate/core/internal/simulation'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { unknownOutput } from '../../checker/history.ts'

@@ -1,5 +1,5 @@
 import { QuorateError } from '@quorate/core'
-import type { Machine } from '@quorate/core/simulation'
+import type { Machine } from '@quorate/core/internal/simulation'
 import { addCounts, type CommandCounts, findFutileCommands } from '../command-counts.ts'
 import { type Plan, shrink } from '../run.ts'
 import { isWorker } from '../workers.ts'

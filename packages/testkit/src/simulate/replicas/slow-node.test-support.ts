@@ -3,7 +3,7 @@
 
 import type { ReplicaLimits } from '@quorate/core'
 import { defaultReplicaLimits, defaultReplicaTimeouts } from '@quorate/core/internal'
-import { defineMachine, type Loop, type State } from '@quorate/core/simulation'
+import { defineMachine, type Loop, type State } from '@quorate/core/internal/simulation'
 import { denseFaults } from '../world/fault-plan.ts'
 import type { SlowPart } from '../world/node.ts'
 import type { Place } from '../world/process.ts'

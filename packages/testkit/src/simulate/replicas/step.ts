@@ -1,6 +1,6 @@
 // One step of a replica's engine, as the invariants, the census and the fault model see it.
 
-import type { Ballot, Index, Input, Output, State } from '@quorate/core/simulation'
+import type { Ballot, Index, Input, Output, State } from '@quorate/core/internal/simulation'
 
 export interface Step {
   readonly nodeid: number

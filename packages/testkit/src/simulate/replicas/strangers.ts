@@ -9,7 +9,7 @@ import {
   ReplicatedState,
   type StoreId,
   type VoterSet,
-} from '@quorate/core/simulation'
+} from '@quorate/core/internal/simulation'
 import type { Place, Subject } from '../world/process.ts'
 import { engineOptions, type Group } from './group.ts'
 import { watch } from './replica.ts'

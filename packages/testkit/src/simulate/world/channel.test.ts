@@ -2,7 +2,7 @@
 
 import type { Member } from '@quorate/core'
 import type { TransportEvent } from '@quorate/core/ports'
-import { Daemon, type ModelDriver, Ring } from '@quorate/core/simulation'
+import { Daemon, type ModelDriver, Ring } from '@quorate/core/internal/simulation'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { Channel } from './channel.ts'

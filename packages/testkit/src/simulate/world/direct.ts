@@ -3,7 +3,7 @@
 
 import type { Member } from '@quorate/core'
 import type { DirectDelivery, DirectEvent } from '@quorate/core/ports'
-import { sameMember } from '@quorate/core/simulation'
+import { sameMember } from '@quorate/core/internal/simulation'
 import type { Environment } from './environment.ts'
 
 /** A node's direct channel. `cut` closes its connections. `silent` drops all messages while the connections stay open. */

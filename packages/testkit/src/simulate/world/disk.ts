@@ -2,7 +2,7 @@
 // completed writes, and perhaps the first few of the others, but never half a write. A disk can be slow, full, or lost.
 
 import type { StorageWrite, Stored } from '@quorate/core/ports'
-import { ChunkDecoder, DiskImage, type LoopStorage } from '@quorate/core/simulation'
+import { ChunkDecoder, DiskImage, type LoopStorage } from '@quorate/core/internal/simulation'
 import type { Environment } from './environment.ts'
 
 /** A write does not fit the contents of the disk, so it breaks the contract of the storage port. */

@@ -2,7 +2,7 @@
 
 import type { Member } from '@quorate/core'
 import type { DirectEvent, TransportEvent } from '@quorate/core/ports'
-import { describeEvent } from '@quorate/core/simulation'
+import { describeEvent } from '@quorate/core/internal/simulation'
 import { DirectNetwork } from './direct.ts'
 import type { Traits } from './fault-plan.ts'
 import { mixSeeds, Random } from './random.ts'

@@ -1,7 +1,7 @@
 // The network between the nodes: which nodes reach each other, when each packet arrives, and when nodes form a new
 // ring. Real nodes search for each other only for a limited time, so a new ring can lack reachable nodes.
 
-import { type Daemon, formRing } from '@quorate/core/simulation'
+import { type Daemon, formRing } from '@quorate/core/internal/simulation'
 import type { Environment } from './environment.ts'
 
 /** While faults occur, a healthy ring loses its token and forms again with probability 1 / this number per check. */

@@ -1,7 +1,7 @@
 // One simulated node: a daemon, a clock, perhaps a disk, and at most one process. The node starts and ends daemon and
 // process, and decides what is lost with them.
 
-import { Daemon, type ModelDriver } from '@quorate/core/simulation'
+import { Daemon, type ModelDriver } from '@quorate/core/internal/simulation'
 import { NodeClock } from './clock.ts'
 import { Disk } from './disk.ts'
 import type { Environment } from './environment.ts'

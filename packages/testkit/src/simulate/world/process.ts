@@ -3,7 +3,7 @@
 
 import type { Clock, Member } from '@quorate/core'
 import type { DirectEvent, StorageWrite, TransportEvent } from '@quorate/core/ports'
-import type { LoopStorage } from '@quorate/core/simulation'
+import type { LoopStorage } from '@quorate/core/internal/simulation'
 import { Channel } from './channel.ts'
 import { Timers } from './clock.ts'
 import { DirectEnd } from './direct.ts'

@@ -1,6 +1,6 @@
 // Counts how often each kind of event has occurred. If a kind never occurs, the code that handles it was not tested.
 
-import { modelEvents } from '@quorate/core/simulation'
+import { modelEvents } from '@quorate/core/internal/simulation'
 
 const ownKinds = [
   'view of a membership change',

@@ -5,7 +5,7 @@
 // Each step draws its random numbers from its own seed. So steps can be left out of a run without changing the
 // others (`shrink` in run.ts). Design: docs/simulation.md.
 
-import type { ModelDriver } from '@quorate/core/simulation'
+import type { ModelDriver } from '@quorate/core/internal/simulation'
 import { Environment } from './environment.ts'
 import { denseFaults, drawTraits, type FaultKind } from './fault-plan.ts'
 import { FaultInjector } from './faults.ts'

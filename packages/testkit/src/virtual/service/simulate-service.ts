@@ -1,7 +1,7 @@
 // Plays one seed: callers use a service through its real client, while faults hit the nodes and the ways to them.
 
 import type { Machine } from '@quorate/core'
-import { failOnProblem, unknownName } from '@quorate/core/simulation'
+import { failOnProblem, unknownName } from '@quorate/core/internal/simulation'
 import { defineService, type Service } from '@quorate/server'
 import type { SimulationResult } from '../../simulate/replicas/simulate.ts'
 import { isWorker } from '../../simulate/workers.ts'

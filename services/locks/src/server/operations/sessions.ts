@@ -1,7 +1,7 @@
 // Operations that open, renew, close and show sessions.
 
 import { createHash, randomUUID } from 'node:crypto'
-import { shortSessionWarning } from '@quorate/client/shared'
+import { shortSessionWarning } from '@quorate/client/internal/shared'
 import { pageFields, pageOf, strict } from '@quorate/server'
 import { z } from 'zod'
 import type { LockEvent } from '../../machine/events.ts'

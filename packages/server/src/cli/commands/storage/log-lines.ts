@@ -2,7 +2,7 @@
 
 import type { Incarnation } from '@quorate/core'
 import type { Entry, EntryBody, Stored } from '@quorate/core/ports'
-import { asBrief, asJson, type Command, commandsOf, describeBallot, endOf } from '@quorate/core/tools'
+import { asBrief, asJson, type Command, commandsOf, describeBallot, endOf } from '@quorate/core/internal/tools'
 import { participantsText, timeText } from './output.ts'
 
 interface LogOptions {

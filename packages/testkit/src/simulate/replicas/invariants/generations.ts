@@ -2,7 +2,7 @@
 // another one, which shares its first entries with the earlier one. The invariants I1 to I6 hold in each generation
 // (docs/protocol.md, section 13 and R5.31).
 
-import { type Index, type Log, noBallot, type State } from '@quorate/core/simulation'
+import { type Index, type Log, noBallot, type State } from '@quorate/core/internal/simulation'
 import type { Census } from '../census.ts'
 import { Violation } from '../violation.ts'
 import { CommittedEntries, EpochLogs, StateDigests } from './log.ts'

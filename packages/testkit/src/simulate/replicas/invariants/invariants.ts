@@ -1,7 +1,7 @@
 // Checks the invariants of docs/protocol.md, section 13, after each step of a replica. A broken invariant throws a
 // `Violation`. I7 is checked at the end of a run (progress.ts), and I5 and I6 when clients receive responses.
 
-import type { Chain, EntryBody, Index, Notice, Output, State } from '@quorate/core/simulation'
+import type { Chain, EntryBody, Index, Notice, Output, State } from '@quorate/core/internal/simulation'
 import type { Census } from '../census.ts'
 import type { Setting } from '../setting.ts'
 import type { Step } from '../step.ts'

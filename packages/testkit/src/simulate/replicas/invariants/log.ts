@@ -7,7 +7,7 @@ import {
   describeBallot,
   type Index,
   type Log,
-} from '@quorate/core/simulation'
+} from '@quorate/core/internal/simulation'
 import { Violation } from '../violation.ts'
 
 interface Committed {

@@ -1,7 +1,7 @@
 // I8: the memory of a replica is bounded. Checks its retained entries, uncommitted entries and queued proposals.
 
 import type { ReplicaLimits } from '@quorate/core'
-import type { Input, State } from '@quorate/core/simulation'
+import type { Input, State } from '@quorate/core/internal/simulation'
 import { nodeCount, type Setting } from '../setting.ts'
 import { Violation } from '../violation.ts'
 

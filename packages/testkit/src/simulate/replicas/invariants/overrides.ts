@@ -1,7 +1,7 @@
 // I12: a replica gives up its generation only if an operator's order has covered it. The check follows the orders
 // themselves, and does not trust what the generations record (R5.50).
 
-import { noBallot, type State } from '@quorate/core/simulation'
+import { noBallot, type State } from '@quorate/core/internal/simulation'
 import type { Step } from '../step.ts'
 import { Violation } from '../violation.ts'
 import { keyOf } from './promises.ts'

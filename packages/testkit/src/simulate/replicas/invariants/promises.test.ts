@@ -1,4 +1,4 @@
-import type { Ballot, Chain } from '@quorate/core/simulation'
+import type { Ballot, Chain } from '@quorate/core/internal/simulation'
 import { suite } from 'uvu'
 import { throws } from 'uvu/assert'
 import { Ballots } from './promises.ts'

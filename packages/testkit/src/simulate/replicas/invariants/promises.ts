@@ -10,7 +10,7 @@ import {
   type Output,
   type State,
   type StoreId,
-} from '@quorate/core/simulation'
+} from '@quorate/core/internal/simulation'
 import type { Before } from '../step.ts'
 import { Violation } from '../violation.ts'
 

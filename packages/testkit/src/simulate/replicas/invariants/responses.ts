@@ -1,6 +1,6 @@
 // Invariants of what clients see: I5 and I6.
 
-import type { Incarnation, Index } from '@quorate/core/simulation'
+import type { Incarnation, Index } from '@quorate/core/internal/simulation'
 import { Violation } from '../violation.ts'
 
 /** Names a command by its origin and its position among the commands of that origin. */

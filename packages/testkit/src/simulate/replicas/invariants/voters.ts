@@ -6,7 +6,7 @@ import {
   sameNodes,
   sameVoters,
   type VoterSet,
-} from '@quorate/core/simulation'
+} from '@quorate/core/internal/simulation'
 import { Violation } from '../violation.ts'
 
 type View = Extract<EntryBody, { type: 'view' }>

@@ -1,0 +1,28 @@
+// Exports of `@quorate/client/internal`: what only our own packages need. Any release may change them.
+
+export { formatBytes, TransientMap } from '@quorate/lease/internal'
+export { connectAdmin, connectThrough } from './connect.ts'
+export { type InputOf, type ResultOf, ServiceCalls } from './base/calls.ts'
+export { backupType } from './base/channels/http-channel.ts'
+export {
+  type CallOptions,
+  formatMessage,
+  frameLimits,
+  holdMsMax,
+  messageSeparator,
+  parseMessage,
+  streamWindowBytes,
+  webSocketPath,
+} from './base/channels/messages.ts'
+export { Node, type NodeRequest } from './base/channels/node.ts'
+export { NoResponse } from './base/channels/transport.ts'
+export { encodeJson } from './base/encode.ts'
+export { errorOf, failureOf } from './base/errors.ts'
+export { parseJson } from './base/json.ts'
+export { askMajority } from './base/majority.ts'
+export { placeholder, protectNames } from './base/names.ts'
+export { longWaitMs } from './base/nodes.ts'
+export { isRenewal } from './base/renewals.ts'
+export { policies } from './base/retry/policies.ts'
+export { readBatches } from './base/streams/watches.ts'
+export { type Codec, fromPlainForm, plainJson, typedJson } from './base/values.ts'

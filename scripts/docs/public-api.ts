@@ -1,0 +1,85 @@
+// The public entry points, and a report of their exports. The report is committed, so that a change shows in a diff.
+
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import type { Node } from 'typescript/unstable/ast'
+import { API, type Checker, type Symbol as Name, SignatureKind, SymbolFlags, type Type } from 'typescript/unstable/sync'
+import { packageFolders, root } from '../root.ts'
+
+/** Returns whether docs/compatibility.md promises an entry point, such as `@quorate/core/ports`. */
+export const isPublic = (entryPoint: string): boolean =>
+  !/\/internal\b|^@quorate\/(corosync-ffi|page|privileged)\b|^quorate\b/.test(entryPoint)
+
+/** Returns the source file of each public entry point, by its name. */
+function listEntryPoints(): (readonly [name: string, file: string])[] {
+  return packageFolders.flatMap((folder) => {
+    const { name, exports } = JSON.parse(readFileSync(join(root, folder, 'package.json'), 'utf8'))
+    return Object.entries<Record<string, string>>(exports)
+      .map(([path, files]) => [join(name, path), join(root, folder, `${files['@quorate/source']}`)] as const)
+      .filter(([entryPoint]) => isPublic(entryPoint))
+  })
+}
+
+interface PublicExport {
+  readonly entryPoint: string
+  readonly name: string
+  readonly symbol: Name
+}
+
+/** Starts the compiler, and keeps it running while `inspect` does. */
+export function inspectPublicApi<T>(inspect: (checker: Checker, exports: readonly PublicExport[]) => T): T {
+  const api = new API({ cwd: root })
+  try {
+    const [project] = api.updateSnapshot({ openProjects: [join(root, 'tsconfig.json')] }).getProjects()
+    const { checker, program } = project as NonNullable<typeof project>
+    const exports = listEntryPoints().flatMap(([entryPoint, file]) =>
+      checker.getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(file) as Node) as Name).map((each) => ({
+        entryPoint,
+        name: each.name,
+        symbol: each.flags & SymbolFlags.Alias ? checker.getAliasedSymbol(each) : each,
+      })),
+    )
+    return inspect(checker, exports)
+  } finally {
+    api.close()
+  }
+}
+
+/** The compiler's `TypeFormatFlags`. */
+const formats = { noTruncation: 1, aliasesOfAnyScope: 1 << 14, inTypeAlias: 1 << 23 }
+
+/** The inferred type of a whole service fills pages. The types of its client show the same changes. */
+const typeLengthMax = 2_000
+
+/** Returns one paragraph for each export, with one line for each member. */
+export function describePublicApi(): string {
+  const paragraphs = inspectPublicApi((checker, exports) =>
+    exports.map(({ entryPoint, name, symbol }) => [`${entryPoint} ${name}`, ...describeExport(checker, symbol)].join('\n  ')),
+  )
+  return `Generated from the code. To update it, run: npm run docs -- --reference\n\n${paragraphs.sort().join('\n')}\n`
+}
+
+function describeExport(checker: Checker, symbol: Name): string[] {
+  const print = (type: Type | undefined, format = 0): string =>
+    checker.typeToString(type as Type, undefined, formats.noTruncation | formats.aliasesOfAnyScope | format).slice(0, typeLengthMax)
+  // The name of a member such as `[Symbol.dispose]` ends with a number that changes.
+  const printMember = (member: Name): string =>
+    `${member.name.replace(/^.*@(\w+)@\d+$/, '[$1]')}${member.flags & SymbolFlags.Optional ? '?' : ''}: ${print(checker.getTypeOfSymbol(member))}`
+  const printMembers = (type: Type): string[] =>
+    checker
+      .getPropertiesOfType(type)
+      .filter(({ name, declarations: [at] }) => !name.includes('#') && name !== 'prototype' && !at?.path.includes('node_modules'))
+      .map(printMember)
+      .sort()
+
+  const lines: string[] = []
+  if (symbol.flags & SymbolFlags.Class) {
+    const type = checker.getTypeOfSymbol(symbol) as Type
+    for (const signature of checker.getSignaturesOfType(type, SignatureKind.Construct))
+      lines.push(`value: new (${signature.getParameters().map(printMember).join(', ')})`)
+    lines.push(...printMembers(type).map((member) => `static ${member}`))
+  } else if (symbol.flags & SymbolFlags.Value) lines.push(`value: ${print(checker.getTypeOfSymbol(symbol))}`)
+  if (symbol.flags & SymbolFlags.TypeAlias) lines.push(`type: ${print(checker.getDeclaredTypeOfSymbol(symbol), formats.inTypeAlias)}`)
+  else if (symbol.flags & SymbolFlags.Type) lines.push(...printMembers(checker.getDeclaredTypeOfSymbol(symbol) as Type).map((member) => `.${member}`))
+  return lines
+}
