@@ -64,6 +64,9 @@ importers:
       '@quorate/store':
         specifier: workspace:*
         version: link:services/store
+      '@quorate/test-support':
+        specifier: workspace:*
+        version: link:test/support
       '@quorate/testkit':
         specifier: workspace:*
         version: link:packages/testkit
@@ -516,6 +519,8 @@ importers:
       zod:
         specifier: 4.6.7
         version: 4.6.7
+
+  test/support: {}
 
 packages:
 

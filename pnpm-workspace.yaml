@@ -1,6 +1,7 @@
 packages:
   - packages/*
   - services/*
+  - test/support
 
 # These packages work without their build scripts: the native parts are prebuilt, and protobufjs has none.
 allowBuilds:

@@ -35,9 +35,9 @@ export const bench: Bench = {
     const folder = diskFolder()
     progress('Building the package and the Go client ...')
     const shipped = await buildShipped(join(folder, 'package'))
-const goClient = await buildGoClient(folder)
+    const goClient = await buildGoClient(folder)
     const effort = efforts[context.effort]
-const results = new Results()
+    const results = new Results()
     const run = { shipped, goClient, folder, effort, results, progress, selects }
     await measureLogic(run)
     await measureStores(run)

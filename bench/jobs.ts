@@ -108,7 +108,9 @@ export const bench: Bench = {
     }
     progress('Warming up ...')
     await measure(due, 0)
-    const [all, thirds, bareS]: [Burst[], Burst[], number[]] = [[], [], []]
+    const all: Burst[] = []
+    const thirds: Burst[] = []
+    const bareS: number[] = []
     for (let trial = 1; trial <= trials; trial++) {
       progress(`Trial ${trial} of ${trials} ...`)
       all.push(await measure(due, 0))

@@ -78,7 +78,7 @@ async function measure(
   const beginMs = performance.now()
   const rates: number[] = []
   let minute = 0
-let lastReported = 0
+  let lastReported = 0
   while (minute < minutes) {
     await samples.take(minute)
     if (rates.length % collectionInterval === 0) await samples.takeCollected(minute)

@@ -35,8 +35,8 @@ export const bench: Bench = {
     rmSync(join(folder, 'node-3'), { recursive: true })
     const beganMs = performance.now()
     let hasCaughtUp = false
-let writes = 0
-let slowestMs = 0
+    let writes = 0
+    let slowestMs = 0
     const catchUp = async (): Promise<number> => {
       await stores.start(3)
       const found = await stores.node(3).call<number>('countKeys')

@@ -97,8 +97,8 @@ function accessTimes(office: BoxOffice, entries: number): Row[] {
  */
 async function takeSnapshot(name: string, office: BoxOffice, entries: number): Promise<Row[]> {
   let at = 0
-let bytes = 0
-let turns = 0
+  let bytes = 0
+  let turns = 0
   const sell = () => {
     office.sell(at % entries, commandsPerTurn)
     at += commandsPerTurn

@@ -63,7 +63,7 @@ async function start(cluster: CorosyncCluster, compiled: CompiledPeer | undefine
 async function idleRow(cluster: CorosyncCluster, context: BenchContext): Promise<Row> {
   const { effort } = context
   const warmUpMs = idleWarmUpMs[effort]
-const ms = idleMs[effort]
+  const ms = idleMs[effort]
   context.progress(`One idle channel, for ${(warmUpMs + ms) / 1000} s ...`)
   const [program, ...args] = sourceCommand(new URL('transport/idle.ts', import.meta.url))
   const options = { timeoutMs: warmUpMs + ms + 20_000 }

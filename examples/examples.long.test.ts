@@ -2,14 +2,14 @@
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { readdirSync, readFileSync } from 'node:fs'
+import { clusterTest } from '@quorate/test-support/cluster-test'
+import { follow } from '@quorate/test-support/terminal'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { CorosyncCluster } from '@quorate/testkit'
 import { test } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
 import { temporaryFolder } from '../scripts/temporary-folder.ts'
 import { run } from '../scripts/tools.ts'
-import { clusterTest } from '../test/support/cluster-test.ts'
-import { follow } from '../test/support/terminal.ts'
-import { waitUntil } from '../test/support/wait-until.ts'
 
 const onDaemons = clusterTest('the examples on real daemons')
 const folder = temporaryFolder('examples')

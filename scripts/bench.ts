@@ -67,7 +67,7 @@ async function measure(name: string, options: Options): Promise<void> {
   const result = await bench.run({ effort, minutes, selects, progress: (line) => console.error(line) })
   const goals = readGoals(name)
   const rows = withGoals(result.rows, goals)
-const versions = { ...hostVersions(), ...result.versions }
+  const versions = { ...hostVersions(), ...result.versions }
   if (json) process.stdout.write(`${JSON.stringify({ bench: name, versions, rows })}\n`)
   else console.log(`${formatTable(rows)}\n\n${formatVersions(versions)}`)
   if (report) await bench.report?.(rows, versions)

@@ -37,7 +37,7 @@ async function record(address: string, folder: string): Promise<string[]> {
   const clip = (await page.locator('.columns').boundingBox()) as { y: number; height: number }
   while (isPlaying) {
     const path = join(folder, `${frames.length}.png`)
-const startMs = performance.now()
+    const startMs = performance.now()
     const area = { x: 0, y: clip.y - 40, width: 1000, height: clip.height + 50 }
     await Promise.all([page.screenshot({ path, clip: area }), page.waitForTimeout(frameMs)])
     frames.push('-delay', `${Math.round((performance.now() - startMs) / 10)}`, path)

@@ -17,7 +17,11 @@ export interface ProcessResult {
 }
 
 /** Runs a program and waits for its end. Never rejects, whatever the exit code. */
-export function outcomeOf(program: string, arguments_: readonly string[], folder = root): Promise<ProcessResult> {
+export function outcomeOf(
+  program: string,
+  arguments_: readonly string[],
+  folder = root,
+): Promise<ProcessResult> {
   const env = { ...process.env, NO_COLOR: '1', FORCE_COLOR: '0', npm_config_update_notifier: 'false' }
   return new Promise((resolve) => {
     const options = { cwd: folder, env, maxBuffer: Number.POSITIVE_INFINITY }

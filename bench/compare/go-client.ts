@@ -12,7 +12,7 @@ export const goPackages: readonly string[] = ['golang-go', 'golang-etcd-server-d
 /** Returns the path of the binary. The first build takes a minute, and later ones use Go's cache. */
 export async function buildGoClient(folder: string): Promise<string> {
   const binary = join(folder, 'go-client')
-const source = fileURLToPath(new URL('go-client', import.meta.url))
+  const source = fileURLToPath(new URL('go-client', import.meta.url))
   const variables = ['GO111MODULE=off', 'GOPATH=/usr/share/gocode', 'CGO_ENABLED=0']
   await run('env', [...variables, '/usr/bin/go', 'build', '-o', binary, '.'], source)
   return binary

@@ -20,7 +20,8 @@ export async function measureNineNodes({ shipped, folder, effort, progress }: Ru
   await using three = await start(3)
   await using nine = await start(9)
   for (const group of [three, nine]) await group.client.call(`putKeys ${effort.keys / 2}`)
-  const [fewUs, manyUs]: [number[], number[]] = [[], []]
+  const fewUs: number[] = []
+  const manyUs: number[] = []
   for (let trial = 1; trial <= effort.trials; trial++) {
     fewUs.push(await measureReplica(three, effort.measureMs))
     manyUs.push(await measureReplica(nine, effort.measureMs))

@@ -40,8 +40,8 @@ function advantages(find: Find, pairs: readonly (typeof comparisons)[number][]):
       const favor = (ratio: number): number => (row.better === 'higher' ? ratio : 1 / ratio)
       const range = (row.range ?? [row.value]).map(favor)
       const factor = favor(row.value)
-const low = Math.min(...range)
-const high = Math.max(...range)
+      const low = Math.min(...range)
+      const high = Math.max(...range)
       const workload = title.replace(/, (ms|s|MB)$/, '')
       return [{ workload, comparison: `${systems[own]}, against ${systems[peer]}`, factor, low, high }]
     }),

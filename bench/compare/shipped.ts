@@ -20,7 +20,7 @@ export const operatorSocket = '/run/operator'
 export async function buildShipped(folder: string): Promise<Shipped> {
   await buildProgram(folder)
   const home = join(folder, 'build/quorate')
-const builds = join(folder, 'debian/node/node_modules')
+  const builds = join(folder, 'debian/node/node_modules')
   symlinkSync(
     join(builds, readdirSync(builds).find((name) => name.startsWith('node-')) as string),
     join(home, 'node'),

@@ -55,14 +55,14 @@ export async function measure(
 ): Promise<Measured> {
   const latenciesMs: number[] = []
   const startMs = performance.now()
-const cpu = process.cpuUsage()
+  const cpu = process.cpuUsage()
   const endMs = startMs + milliseconds
   const callers = replicas
     .slice(0, clients)
     .flatMap((replica) => Array.from({ length: inFlight }, () => call(replica, endMs, latenciesMs)))
   await Promise.all(callers)
   const passedMs = performance.now() - startMs
-const { user, system } = process.cpuUsage(cpu)
+  const { user, system } = process.cpuUsage(cpu)
   return {
     commitsPerSecond: (latenciesMs.length / passedMs) * 1000,
     p50Us: quantile(latenciesMs, 0.5) * 1000,

@@ -41,7 +41,8 @@ interface Growth {
 }
 
 function growthOf(points: readonly Point[]): Growth {
-  const [first, last] = [points.at(0), points.at(-1)] as [Point, Point]
+  const first = points.at(0) as Point
+  const last = points.at(-1) as Point
   return { first: first.value, last: last.value, slope: slopePerMinute(points) }
 }
 

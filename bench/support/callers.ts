@@ -23,10 +23,10 @@ export async function measureCalls(
 ): Promise<Measured> {
   const latenciesMs: number[] = []
   const beginMs = performance.now()
-const cpu = process.cpuUsage()
+  const cpu = process.cpuUsage()
   const endMs = beginMs + milliseconds
   let lastMs = beginMs
-let gapMs = 0
+  let gapMs = 0
   let begun = 0
   const goOn = async (_: unknown, caller: number): Promise<void> => {
     for (;;) {

@@ -19,19 +19,19 @@ export interface Turns {
 /** @param turn the work of one turn; returns whether it was the last */
 export async function takeTurns(turn: () => boolean): Promise<Turns> {
   const beginMs = performance.now()
-const beginCpuMs = cpuMs()
+  const beginCpuMs = cpuMs()
   let longestMs = 0
   const eachCpuMs: number[] = []
   for (let isLast = false; !isLast; await nextTurn()) {
     const turnMs = performance.now()
-const turnCpuMs = threadCpuMs()
+    const turnCpuMs = threadCpuMs()
     isLast = turn()
     eachCpuMs.push(threadCpuMs() - turnCpuMs)
     longestMs = Math.max(longestMs, performance.now() - turnMs)
   }
   const seconds = (performance.now() - beginMs) / 1000
   const longestCpuMs = quantile(eachCpuMs, 1)
-const p99CpuMs = quantile(eachCpuMs, 0.99)
+  const p99CpuMs = quantile(eachCpuMs, 0.99)
   return { seconds, cpuSeconds: (cpuMs() - beginCpuMs) / 1000, longestMs, longestCpuMs, p99CpuMs }
 }
 

@@ -69,7 +69,7 @@ function trySend(message: Buffer): boolean {
 function throughput(size: number, window: number, ms: number): Promise<string> {
   const message = Buffer.alloc(size)
   const first = sent
-const beginMs = performance.now()
+  const beginMs = performance.now()
   let over = false
   setTimeout(() => {
     over = true

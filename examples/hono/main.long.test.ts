@@ -3,13 +3,13 @@
 import { appendFileSync, cpSync, symlinkSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { LockClient, StoreClient } from '@quorate/client'
+import { clusterTest, needsRoot } from '@quorate/test-support/cluster-test'
+import { fillingDisk } from '@quorate/test-support/failing-disk'
+import { follow } from '@quorate/test-support/terminal'
+import { hangLimitMs, waitUntil } from '@quorate/test-support/wait-until'
 import { type ClusterNode, CorosyncCluster } from '@quorate/testkit'
 import { equal, is, match, ok } from 'uvu/assert'
 import { temporaryFolder } from '../../scripts/temporary-folder.ts'
-import { clusterTest, needsRoot } from '../../test/support/cluster-test.ts'
-import { fillingDisk } from '../../test/support/failing-disk.ts'
-import { follow } from '../../test/support/terminal.ts'
-import { hangLimitMs, waitUntil } from '../../test/support/wait-until.ts'
 
 const test = clusterTest('the Hono example')
 const asRoot = clusterTest('a node without root', needsRoot)

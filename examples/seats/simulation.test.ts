@@ -1,7 +1,7 @@
+import { unlessSample } from '@quorate/test-support/sample'
 import { runSimulation } from '@quorate/testkit'
 import { test } from 'uvu'
 import { equal, match, ok } from 'uvu/assert'
-import { unlessSample } from '../../test/support/sample.ts'
 import play from './simulation.ts'
 
 const file = new URL('simulation.ts', import.meta.url)

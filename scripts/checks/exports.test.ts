@@ -22,7 +22,9 @@ test('each value of a public entry point appears as code in a guide or README', 
   const values = [...read('docs/reference/public-api.txt').matchAll(/^(\S+) (\w+)\n {2}value: /gm)]
   ok(values.length > 0)
   equal(
-    values.filter(([, , name = '']) => !words.has(name)).map(([, entryPoint, name]) => `${entryPoint} ${name}`),
+    values
+      .filter(([, , name = '']) => !words.has(name))
+      .map(([, entryPoint, name]) => `${entryPoint} ${name}`),
     [],
   )
 })

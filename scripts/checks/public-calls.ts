@@ -1,6 +1,12 @@
 // Asks the compiler which public calls take a signal.
 
-import { type Checker, type Symbol as Name, SignatureKind, SymbolFlags, type Type } from 'typescript/unstable/sync'
+import {
+  type Checker,
+  type Symbol as Name,
+  SignatureKind,
+  SymbolFlags,
+  type Type,
+} from 'typescript/unstable/sync'
 import { inspectPublicApi } from '../docs/public-api.ts'
 
 /** Names of calls, such as `JobClient.work`. */
@@ -13,7 +19,12 @@ export interface SignalCalls {
 
 /** Visits the exports of the public entry points, their members, and whatever their calls take and return. */
 export function findSignalCalls(): SignalCalls {
-  return inspectPublicApi((checker, exports) => search(checker, exports.map(({ symbol }) => symbol)))
+  return inspectPublicApi((checker, exports) =>
+    search(
+      checker,
+      exports.map(({ symbol }) => symbol),
+    ),
+  )
 }
 
 const alternatives = (type: Type | undefined): readonly Type[] =>

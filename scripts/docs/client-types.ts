@@ -57,7 +57,7 @@ export async function generateClientTypes(url: string): Promise<string> {
     const [, kind = '', namespace, name] = /^\/(commands|queries|watches)\/(\w+)\/(\w+)$/.exec(path) ?? []
     for (const [method, { summary, requestBody, responses }] of Object.entries(methods)) {
       const given = schemaOf(requestBody)
-const response = schemaOf(responses['200'] ?? responses['201'])
+      const response = schemaOf(responses['200'] ?? responses['201'])
       // The operation's summary suffices, and the OpenAPI document describes the fields of its input.
       const input = given && omitDescriptions(given)
       const result = kind === 'commands' || kind === 'queries' ? response?.properties?.['result'] : response

@@ -3,7 +3,14 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Node } from 'typescript/unstable/ast'
-import { API, type Checker, type Symbol as Name, SignatureKind, SymbolFlags, type Type } from 'typescript/unstable/sync'
+import {
+  API,
+  type Checker,
+  type Symbol as Name,
+  SignatureKind,
+  SymbolFlags,
+  type Type,
+} from 'typescript/unstable/sync'
 import { packageFolders, root } from '../root.ts'
 
 /** Returns whether docs/compatibility.md promises an entry point, such as `@quorate/core/ports`. */
@@ -33,11 +40,13 @@ export function inspectPublicApi<T>(inspect: (checker: Checker, exports: readonl
     const [project] = api.updateSnapshot({ openProjects: [join(root, 'tsconfig.json')] }).getProjects()
     const { checker, program } = project as NonNullable<typeof project>
     const exports = listEntryPoints().flatMap(([entryPoint, file]) =>
-      checker.getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(file) as Node) as Name).map((each) => ({
-        entryPoint,
-        name: each.name,
-        symbol: each.flags & SymbolFlags.Alias ? checker.getAliasedSymbol(each) : each,
-      })),
+      checker
+        .getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(file) as Node) as Name)
+        .map((each) => ({
+          entryPoint,
+          name: each.name,
+          symbol: each.flags & SymbolFlags.Alias ? checker.getAliasedSymbol(each) : each,
+        })),
     )
     return inspect(checker, exports)
   } finally {
@@ -54,21 +63,28 @@ const typeLengthMax = 2_000
 /** Returns one paragraph for each export, with one line for each member. */
 export function describePublicApi(): string {
   const paragraphs = inspectPublicApi((checker, exports) =>
-    exports.map(({ entryPoint, name, symbol }) => [`${entryPoint} ${name}`, ...describeExport(checker, symbol)].join('\n  ')),
+    exports.map(({ entryPoint, name, symbol }) =>
+      [`${entryPoint} ${name}`, ...describeExport(checker, symbol)].join('\n  '),
+    ),
   )
   return `Generated from the code. To update it, run: npm run docs -- --reference\n\n${paragraphs.sort().join('\n')}\n`
 }
 
 function describeExport(checker: Checker, symbol: Name): string[] {
   const print = (type: Type | undefined, format = 0): string =>
-    checker.typeToString(type as Type, undefined, formats.noTruncation | formats.aliasesOfAnyScope | format).slice(0, typeLengthMax)
+    checker
+      .typeToString(type as Type, undefined, formats.noTruncation | formats.aliasesOfAnyScope | format)
+      .slice(0, typeLengthMax)
   // The name of a member such as `[Symbol.dispose]` ends with a number that changes.
   const printMember = (member: Name): string =>
     `${member.name.replace(/^.*@(\w+)@\d+$/, '[$1]')}${member.flags & SymbolFlags.Optional ? '?' : ''}: ${print(checker.getTypeOfSymbol(member))}`
   const printMembers = (type: Type): string[] =>
     checker
       .getPropertiesOfType(type)
-      .filter(({ name, declarations: [at] }) => !name.includes('#') && name !== 'prototype' && !at?.path.includes('node_modules'))
+      .filter(
+        ({ name, declarations: [at] }) =>
+          !name.includes('#') && name !== 'prototype' && !at?.path.includes('node_modules'),
+      )
       .map(printMember)
       .sort()
 
@@ -79,7 +95,9 @@ function describeExport(checker: Checker, symbol: Name): string[] {
       lines.push(`value: new (${signature.getParameters().map(printMember).join(', ')})`)
     lines.push(...printMembers(type).map((member) => `static ${member}`))
   } else if (symbol.flags & SymbolFlags.Value) lines.push(`value: ${print(checker.getTypeOfSymbol(symbol))}`)
-  if (symbol.flags & SymbolFlags.TypeAlias) lines.push(`type: ${print(checker.getDeclaredTypeOfSymbol(symbol), formats.inTypeAlias)}`)
-  else if (symbol.flags & SymbolFlags.Type) lines.push(...printMembers(checker.getDeclaredTypeOfSymbol(symbol) as Type).map((member) => `.${member}`))
+  if (symbol.flags & SymbolFlags.TypeAlias)
+    lines.push(`type: ${print(checker.getDeclaredTypeOfSymbol(symbol), formats.inTypeAlias)}`)
+  else if (symbol.flags & SymbolFlags.Type)
+    lines.push(...printMembers(checker.getDeclaredTypeOfSymbol(symbol) as Type).map((member) => `.${member}`))
   return lines
 }

@@ -1,6 +1,5 @@
 // The reference pages and the client's types, which follow from the code. They are committed, so that they can be read in the repository.
 
-import { describePublicApi } from './public-api.ts'
 import { MemoryMap } from '@quorate/cmap-config'
 import { MemoryDisk, MemoryNetwork } from '@quorate/core'
 import { openNode } from '@quorate/server'
@@ -9,6 +8,7 @@ import { clientTypesPath, generateClientTypes } from './client-types.ts'
 import { describeCommandLine } from './command-line.ts'
 import { describeErrors } from './errors.ts'
 import { describeMetrics, describeSettings } from './node.ts'
+import { describePublicApi } from './public-api.ts'
 
 /** Opens a group of one node. Unlike a `DevGroup`, it has a node list, and so all settings of a real cluster. */
 async function openListedNode() {

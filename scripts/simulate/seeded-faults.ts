@@ -64,7 +64,7 @@ async function play(
   }
   // The simulated replicas perform no effects, and have the original machine. Only tests notice faults in these.
   const simulated = faults.filter(isSimulated)
-const others = faults.filter((fault) => !isSimulated(fault))
+  const others = faults.filter((fault) => !isSimulated(fault))
   await runJobs<Job, FaultResult>(worker, simulated.map(jobOf), jobs, add)
   for (const fault of others) add({ fault, seed: 0, violation: null })
   return results

@@ -89,8 +89,10 @@ function readTestCode(file: string): Map<string, string> {
   for (const path of paths) {
     const text = readFileSync(path, 'utf8')
     sources.set(path, text)
-    for (const [, name = ''] of text.matchAll(/(?:from|import) '(\.[^']*)'$/gm)) {
-      const imported = join(dirname(path), name)
+    for (const [, name, shared] of text.matchAll(
+      /(?:from|import) '(?:(\.[^']*)|@quorate\/test-support\/(.*))'$/gm,
+    )) {
+      const imported = name ? join(dirname(path), name) : join(root, `test/support/${shared}.ts`)
       const isTestCode = imported.startsWith(join(root, 'test', sep)) || imported.endsWith('.test-support.ts')
       if (isTestCode && existsSync(imported)) paths.add(imported)
     }

@@ -7,11 +7,11 @@ import { readEtcdProtocol } from '@quorate/store/internal'
 import protobuf, { type ReflectionObject } from 'protobufjs'
 import { suite } from 'uvu'
 import { equal, match, ok } from 'uvu/assert'
+import { openGrpc } from '../support/etcd/interfaces.ts'
+import { readEtcdDefinitions, startEtcd } from '../support/etcd/real-etcd.ts'
 import { findMissing } from '../support/peers.ts'
 import { countDifferences, playOurs, startOurs } from './differences.ts'
-import { openGrpc } from './interfaces.ts'
 import { type Exchange, isFailure, play } from './play.ts'
-import { readEtcdDefinitions, startEtcd } from './real-etcd.ts'
 import { recorded, writeRecording } from './recording.ts'
 
 const tests = suite('the store against a real etcd')

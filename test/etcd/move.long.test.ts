@@ -7,12 +7,12 @@ import { openSync, readFileSync, writeFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { equal, is, match, not, ok } from 'uvu/assert'
 import { clusterTest } from '../support/cluster-test.ts'
+import { formatFlags } from '../support/etcd/real-etcd.ts'
 import { findMissing, peers } from '../support/peers.ts'
 import { certify } from '../support/self-signed-certificate.ts'
 import { hangLimitMs, waitUntil } from '../support/wait-until.ts'
 import { Databases } from './databases.ts'
 import { Hosts } from './hosts.ts'
-import { formatFlags } from './real-etcd.ts'
 
 const test = clusterTest(
   'a move from etcd and back',

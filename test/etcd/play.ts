@@ -4,9 +4,9 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Random } from '@quorate/testkit/internal/simulation'
 import type { Root } from 'protobufjs'
+import { type Call, type Interface, openGateway, openGrpc } from '../support/etcd/interfaces.ts'
+import { type Message, Requests, type Revisions } from '../support/etcd/requests.ts'
 import { waitUntil } from '../support/wait-until.ts'
-import { type Call, type Interface, openGateway, openGrpc } from './interfaces.ts'
-import { type Message, Requests, type Revisions } from './requests.ts'
 
 export interface Exchange {
   readonly via: 'grpc' | 'gateway'

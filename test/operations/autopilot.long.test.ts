@@ -7,8 +7,9 @@ import { CorosyncCluster } from '@quorate/testkit'
 import { equal, is, match, not } from 'uvu/assert'
 import { temporaryFolder } from '../../scripts/temporary-folder.ts'
 import { clusterTest, longTokenMs } from '../support/cluster-test.ts'
-import { port, ServiceProcess } from '../support/service-process.ts'
-import { hangLimitMs, waitUntil } from '../support/wait-until.ts'
+import { ServiceProcess } from '../support/service-process.ts'
+import { untilStatus } from '../support/until-status.ts'
+import { hangLimitMs } from '../support/wait-until.ts'
 
 const test = clusterTest('the autopilot on daemons')
 
@@ -48,23 +49,9 @@ async function list(...nodeids: readonly number[]): Promise<void> {
   await cluster.node(1).reload()
 }
 
-/** Waits until the status of a node fulfils a condition, and returns it. */
-async function untilStatus(nodeid: number, holds: (status: Status) => boolean): Promise<Status> {
-  const request = ['--fail', '--silent', `127.0.0.1:${port}/queries/admin/status`]
-  let text = ''
-  await waitUntil(
-    async () => {
-      text = (await cluster.node(nodeid).exec('curl', request)).stdout
-      return text !== '' && holds(JSON.parse(text).result)
-    },
-    () => `${holds}\n${text}\n${log.slice(-20).join('\n')}`,
-  )
-  return JSON.parse(text).result
-}
-
 /** Waits until node 1 shows these voters, and these standbys that are ready. */
 const untilRoles = (expected: string): Promise<Status> =>
-  untilStatus(1, ({ voters, nodes }) => {
+  untilStatus(cluster.node(1), ({ voters, nodes }) => {
     const standbys = nodes.filter(({ role, state }) => role === 'standby' && state === 'ready')
     return voters.next === null && `${voters.nodeids} + ${standbys.map(({ node }) => node)}` === expected
   })
@@ -90,12 +77,12 @@ test('a group begins on three hosts', async () => {
     },
   })
   for (const nodeid of [1, 2, 3]) startService(nodeid)
-  await untilStatus(1, ({ standing }) => standing.ok)
+  await untilStatus(cluster.node(1), ({ standing }) => standing.ok)
 })
 
 test('running nodes notice a reload with a fourth node', async () => {
   await list(1, 2, 3, 4)
-  const { nodes } = await untilStatus(2, ({ nodes }) => nodes.length === 4)
+  const { nodes } = await untilStatus(cluster.node(2), ({ nodes }) => nodes.length === 4)
   equal([nodes[3]?.role, nodes[3]?.state], ['standby', 'silent'])
   await startHost(4)
   await untilRoles('1,2,3,4 + ')
@@ -123,7 +110,7 @@ test('a voter that was off during two changes rejoins, and a sixth node stays a 
 
 test('a standby that is cut off says so, and does not recommend `force`', async () => {
   await cluster.partition([[1, 2, 3, 4, 5]])
-  const { standing } = await untilStatus(6, ({ standing }) => standing.code === 'cut-off')
+  const { standing } = await untilStatus(cluster.node(6), ({ standing }) => standing.code === 'cut-off')
   not.match(standing.message, /force|has not started/)
   await cluster.heal()
   await untilRoles('1,2,3,4,5 + 6')

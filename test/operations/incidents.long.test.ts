@@ -10,7 +10,7 @@ import { NodeService } from '../nemesis/jobs/node-service.ts'
 import { listFiringAlerts, promtoolProblem } from '../support/alerts.ts'
 import { clusterTest } from '../support/cluster-test.ts'
 import { port, program } from '../support/service-process.ts'
-import { hangLimitMs, waitUntil } from '../support/wait-until.ts'
+import { hangLimitMs, waitForValue } from '../support/wait-until.ts'
 
 const test = clusterTest('incidents', promtoolProblem)
 
@@ -46,29 +46,14 @@ async function quorate(nodeid: number, ...args: string[]): Promise<string> {
   return `${code}: ${stdout}${stderr}`
 }
 
-async function untilMatch(pattern: RegExp, read: () => string | Promise<string>): Promise<string> {
-  let text = ''
-  await waitUntil(
-    async () => {
-      text = await read()
-      return pattern.test(text)
-    },
-    () => `No match for ${pattern} in:\n${text}`,
-  )
-  return text
-}
-
-const untilStatus = (nodeid: number, pattern: RegExp): Promise<string> =>
-  untilMatch(pattern, () => quorate(nodeid, 'status'))
-
 const untilLogged = (nodeid: number, pattern: RegExp): Promise<string> =>
-  untilMatch(pattern, () => logs.get(nodeid)?.join('\n') ?? '')
+  waitForValue(() => logs.get(nodeid)?.join('\n') ?? '', pattern)
 
 /** Waits until `quorate status` and the log of a node say the same. Returns the status. */
 async function untilReported(nodeid: number, cause: string, hint: string): Promise<string> {
   const pattern = new RegExp(`${cause}.*\\.\\s+.*${hint}`)
   await untilLogged(nodeid, pattern)
-  return untilStatus(nodeid, pattern)
+  return waitForValue(() => quorate(nodeid, 'status'), pattern)
 }
 
 async function request(nodeid: number, path: string, ...options: string[]): Promise<string> {
@@ -92,7 +77,7 @@ async function assertAlerts(...expected: readonly string[]): Promise<void> {
 
 async function untilCalm(): Promise<void> {
   for (const nodeid of nodeids)
-    await untilMatch(/"message":"All nodes are ready"/, () => request(nodeid, '/queries/admin/status'))
+    await waitForValue(() => request(nodeid, '/queries/admin/status'), /"message":"All nodes are ready"/)
   calmMetrics = await scrape()
   for (const lines of logs.values()) lines.length = 0
 }
@@ -142,15 +127,15 @@ test('a blank node that joins', async () => {
   await cluster.impair({ delayMs: 50 })
   startBlank(3)
   // The command would take too long to start. It prints this field.
-  await untilMatch(
-    /Node 3: This replica is catching up from entry \d+ to \d+, and has received .* from node [12]\. Wait/,
+  await waitForValue(
     async () => JSON.parse(await request(1, '/queries/admin/status')).result.standing.message,
+    /Node 3: This replica is catching up from entry \d+ to \d+, and has received .* from node [12]\. Wait/,
   )
   await cluster.unimpair()
   const transfer = /Node 3 has caught up: it received .* from node [12], \d+\.\d MiB in \d+ ms/
   for (const nodeid of nodeids) await untilLogged(nodeid, transfer)
   match(await quorate(2, 'events', 'transfer'), transfer)
-  await untilStatus(1, /^0: All nodes are ready\./)
+  await waitForValue(() => quorate(1, 'status'), /^0: All nodes are ready\./)
   await assertAlerts()
 })
 

@@ -13,7 +13,7 @@ import { CorosyncCluster } from '@quorate/testkit'
 import { equal, is, match, ok } from 'uvu/assert'
 import { temporaryFolder } from '../../scripts/temporary-folder.ts'
 import { clusterTest } from '../support/cluster-test.ts'
-import { hangLimitMs, waitUntil } from '../support/wait-until.ts'
+import { hangLimitMs, waitForValue, waitUntil } from '../support/wait-until.ts'
 
 const test = clusterTest('an ordinary week')
 const folder = temporaryFolder('week')
@@ -37,12 +37,12 @@ async function get<T>(nodeid: number, path: string): Promise<T> {
   }
 }
 
-const untilStatus = (nodeid: number, what: string, holds: (status: Status) => boolean): Promise<void> =>
-  waitUntil(async () => holds(await get(nodeid, '/queries/admin/status')), what)
+const statusOf = (nodeid: number): Promise<Status> => get(nodeid, '/queries/admin/status')
 
-const untilReady = (nodeid: number): Promise<void> =>
-  untilStatus(nodeid, 'all are ready', ({ standing }) =>
-    /^All nodes are ready(,[^.]*)?$/.test(standing.message),
+const untilReady = (nodeid: number): Promise<Status> =>
+  waitForValue(
+    () => statusOf(nodeid),
+    ({ standing }) => /^All nodes are ready(,[^.]*)?$/.test(standing.message),
   )
 
 function start(nodeid: number, ...more: string[]): void {
@@ -256,8 +256,9 @@ test('a drained node stays drained through a restart, and sends applications to 
   match((await run('node', 'drain', '3')).stdout, 'Node 3 is drained')
   await stop(3)
   start(3)
-  await untilStatus(3, 'node 3 is back', ({ standing }) =>
-    standing.message.endsWith('No new work goes to node 3'),
+  await waitForValue(
+    () => statusOf(3),
+    ({ standing }) => standing.message.endsWith('No new work goes to node 3'),
   )
   const rejection = await cluster
     .node(3)
@@ -279,7 +280,10 @@ test('a node stops at the end of its drain time, or at a second signal', async (
   await client.run('long')
   await waitUntil(() => began('long').length === 1, 'the run has begun')
   const stopped = stop(1)
-  await untilStatus(2, 'node 1 drains', ({ nodes }) => nodes[0]?.drain?.until === 'restart')
+  await waitForValue(
+    () => statusOf(2),
+    ({ nodes }) => nodes[0]?.drain?.until === 'restart',
+  )
   // An earlier signal would count as a copy of the first.
   await sleep(600)
   services.get(1)?.child.kill('SIGTERM')

@@ -5,7 +5,7 @@ import type { Status } from '@quorate/client'
 import type { CorosyncCluster } from '@quorate/testkit'
 import { equal, match } from 'uvu/assert'
 import { clusterTest, sharedCluster, shortTokenMs } from '../support/cluster-test.ts'
-import { waitUntil } from '../support/wait-until.ts'
+import { untilStatus } from '../support/until-status.ts'
 
 const test = clusterTest('status on daemons')
 const program = 'services/quorate/src/main.ts'
@@ -16,22 +16,6 @@ const services = new Map<number, ChildProcess>()
 function start(nodeid: number): void {
   const args = [...process.execArgv, program, 'serve', '--host', '0.0.0.0', '--insecure']
   services.set(nodeid, cluster.node(nodeid).spawn(process.execPath, args, { stdio: 'ignore' }))
-}
-
-/** Waits until the status of a node fulfils a condition, and returns it. */
-async function untilStatus(nodeid: number, condition: (status: Status) => boolean): Promise<Status> {
-  let status: Status | undefined
-  await waitUntil(
-    async () => {
-      const { stdout } = await cluster
-        .node(nodeid)
-        .exec('curl', ['-s', 'http://127.0.0.1:8090/queries/admin/status'])
-      status = stdout === '' ? undefined : JSON.parse(stdout).result
-      return status !== undefined && condition(status)
-    },
-    () => `node ${nodeid}: ${JSON.stringify(status)}`,
-  )
-  return status as Status
 }
 
 const isFine = ({ standing }: Status): boolean => standing.ok
@@ -47,7 +31,7 @@ test('each node reports the addresses of all nodes, from corosync.conf', async (
     // A node's first report can come before the node listens, and then has no address.
     const isComplete = (status: Status): boolean =>
       isFine(status) && status.nodes.every(({ url }) => url !== null)
-    const { nodes, ring } = await untilStatus(id, isComplete)
+    const { nodes, ring } = await untilStatus(cluster.node(id), isComplete)
     equal(
       nodes.map(({ url }) => url),
       cluster.nodes.map(({ address }) => `http://${address}:8090`),
@@ -58,32 +42,35 @@ test('each node reports the addresses of all nodes, from corosync.conf', async (
 
 test('each node without --storage is a problem, but not a critical one', async () => {
   const count = ({ problems }: Status): number => problems.filter(({ code }) => code === 'no-storage').length
-  await untilStatus(1, (status) => isFine(status) && count(status) === 3)
+  await untilStatus(cluster.node(1), (status) => isFine(status) && count(status) === 3)
 })
 
 test('both sides of a partition say what is wrong, until the network is back', async () => {
   await cluster.partition([[1, 2], [3]])
-  match((await untilStatus(1, has('silent'))).standing.message, /^Node 3 .* restore the network to it$/)
-  const { ring, standing } = await untilStatus(3, has('no-quorum'))
+  match(
+    (await untilStatus(cluster.node(1), has('silent'))).standing.message,
+    /^Node 3 .* restore the network to it$/,
+  )
+  const { ring, standing } = await untilStatus(cluster.node(3), has('no-quorum'))
   equal(ring?.nodeids, [3])
   match(standing.message, 'nodes 1, 2 are missing')
   await cluster.heal()
-  for (const nodeid of [1, 2, 3]) await untilStatus(nodeid, isFine)
+  for (const nodeid of [1, 2, 3]) await untilStatus(cluster.node(nodeid), isFine)
 })
 
 test('a service that was killed is reported as silent, although its Corosync runs', async () => {
   services.get(3)?.kill('SIGKILL')
-  match((await untilStatus(1, has('silent'))).standing.message, 'Corosync runs there')
+  match((await untilStatus(cluster.node(1), has('silent'))).standing.message, 'Corosync runs there')
   start(3)
-  await untilStatus(1, isFine)
+  await untilStatus(cluster.node(1), isFine)
 })
 
 test('a node reports again after its daemon was restarted', async () => {
   await cluster.node(2).daemon.kill()
-  equal((await untilStatus(2, has('corosync-down'))).ring, null)
-  await untilStatus(1, has('silent'))
+  equal((await untilStatus(cluster.node(2), has('corosync-down'))).ring, null)
+  await untilStatus(cluster.node(1), has('silent'))
   await cluster.node(2).daemon.start()
-  for (const nodeid of [1, 2, 3]) await untilStatus(nodeid, isFine)
+  for (const nodeid of [1, 2, 3]) await untilStatus(cluster.node(nodeid), isFine)
 })
 
 test.after(() => {

@@ -42,3 +42,19 @@ export async function waitUntil(
     await sleep(Math.min(Math.max(4 * (performance.now() - startMs), pauseMsMin), pauseMsMax))
   }
 }
+
+/** Calls `read` until its value matches a pattern or fulfils a condition, and returns that value. `undefined` never does. */
+export async function waitForValue<T>(
+  read: Condition<T | undefined>,
+  expected: RegExp | ((value: T) => boolean),
+): Promise<T> {
+  let last: T | undefined
+  await waitUntil(
+    async () => {
+      last = await read()
+      return last !== undefined && (expected instanceof RegExp ? expected.test(`${last}`) : expected(last))
+    },
+    () => `Expected ${expected}, but saw:\n${typeof last === 'string' ? last : JSON.stringify(last)}`,
+  )
+  return last as T
+}

@@ -21,8 +21,8 @@ export class HttpClient {
 
   async ask(method: string, path: string, body = '', type = 'application/json'): Promise<HttpResponse> {
     const host = this.#host
-const port = this.#port
-const agent = this.#agent
+    const port = this.#port
+    const agent = this.#agent
     const headers = body === '' ? {} : { 'content-type': type, 'content-length': Buffer.byteLength(body) }
     return new Promise((resolve, reject) => {
       request({ host, port, agent, method, path, headers }, (response) => {

@@ -32,7 +32,7 @@ const { OP_CODES, protocol, Request }: Jute = createRequire(import.meta.url)('no
 
 export function sync(client: Client, path: string): Promise<void> {
   const header = new protocol.RequestHeader()
-const payload = new protocol.GetACLRequest()
+  const payload = new protocol.GetACLRequest()
   payload.path = path
   const request = new Request(header, payload)
   const toBuffer = request.toBuffer.bind(request)

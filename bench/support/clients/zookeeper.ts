@@ -36,7 +36,7 @@ function store(address: string): StoreClient {
   return {
     async put(key, value) {
       const path = `/${key}`
-const data = Buffer.from(value)
+      const data = Buffer.from(value)
       const stat = await result((done) => client.setData(path, data, done), NO_NODE)
       // Another caller may have created the key meanwhile. Its value is good enough for a bench.
       if (stat === undefined) await result((done) => client.create(path, data, done), NODE_EXISTS)

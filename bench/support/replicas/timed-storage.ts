@@ -35,7 +35,7 @@ export class TimedStorage implements Storage {
     this.#bytes += write.chunk?.bytes.length ?? 0
     // The next snapshot may begin before this one is stored.
     const beginMs = this.#beginMs
-const bytes = this.#bytes
+    const bytes = this.#bytes
     this.#storage.write(write, (error) => {
       if (error === undefined && write.snapshot !== undefined) {
         this.#stored?.({ milliseconds: performance.now() - beginMs, bytes })

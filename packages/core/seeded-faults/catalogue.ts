@@ -5,7 +5,7 @@
 
 import { faultsInEffects } from './effects.ts'
 import { faultsInEpochs } from './epochs.ts'
-import type { SourceEdit, FaultyRule } from './faulty-rule.ts'
+import type { FaultyRule, SourceEdit } from './faulty-rule.ts'
 import { faultsInLoop } from './loop.ts'
 import { faultsInRounds } from './rounds.ts'
 import { faultsInMachine, faultsInTime } from './time.ts'

@@ -46,7 +46,7 @@ export class Fifo<T> {
   /** Returns the items from position `from` up to, but not including, `to`; fewer if some are not in the queue. */
   slice(from: number, to: number): T[] {
     const first = Math.max(from, this.start)
-const end = Math.max(to, this.start)
+    const end = Math.max(to, this.start)
     return this.#items.slice(first - this.#arrayStart, end - this.#arrayStart) as T[]
   }
 

@@ -30,7 +30,7 @@ function loadAddon(bytes: Uint8Array): typeof koffi {
   try {
     folder = mkdtempSync(join(tmpdir(), 'quorate-'))
     const path = join(folder, 'koffi.node')
-const addon = { exports: {} }
+    const addon = { exports: {} }
     writeFileSync(path, bytes)
     process.dlopen(addon, path)
     return addon.exports as typeof koffi

@@ -4,9 +4,9 @@ import { closeSync, mkdtempSync, openSync, readSync, rmSync, writeSync } from 'n
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import { is, match, throws } from 'uvu/assert'
-import { waitUntil } from '../../../test/support/wait-until.ts'
 import { watchReadable } from './poll.ts'
 
 /** Time after which the thread of a stopped or closed watch no longer polls. */

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
-import { waitUntil } from '../../../test/support/wait-until.ts'
 import { CorosyncError } from './errors.ts'
 import { Reconnector } from './reconnector.ts'
 

@@ -2,9 +2,9 @@
 
 import { setTimeout as sleep, setImmediate as turn } from 'node:timers/promises'
 import type { TransportEvent } from '@quorate/core/ports'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
-import { waitUntil } from '../../../test/support/wait-until.ts'
 import { CpgChannel } from './channel.ts'
 import { Cpg, type CpgHandlers, type CpgReason, groupChange } from './cpg.ts'
 import { Membership, RetryTimer } from './membership.ts'

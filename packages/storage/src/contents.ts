@@ -5,10 +5,10 @@ import type { Index } from '@quorate/core'
 import type { Chain, Entry, Position, StorageWrite } from '@quorate/core/ports'
 import { beginning, Fifo } from '@quorate/core/ports'
 import {
+  type DiskOperation,
   encodeOperation,
   entryHeadBytes,
   type Head,
-  type DiskOperation,
   type SnapshotFile,
 } from './operations.ts'
 

@@ -81,7 +81,7 @@ export async function lockDirectory(
 async function listen(folder: OpenFolder, name: SocketName): Promise<DirectoryLock> {
   const server = createServer((connection) => connection.destroy())
   const temporary = join(folder.path, `new.${name}`)
-const path = join(folder.path, name)
+  const path = join(folder.path, name)
   try {
     await new Promise<void>((resolve, reject) => {
       server.on('error', reject)

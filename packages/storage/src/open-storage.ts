@@ -61,7 +61,8 @@ async function openLocked(path: string, diskBytesMax: number): Promise<FileStora
 /** Deletes the files that a crash has left, and the unused end of the last segment. */
 function tidy(folder: string, { contents, segments, usedBytes }: Recovered): void {
   const { archives, snapshot } = contents.head
-  const [first = 0, last = 0] = [segments[0], segments.at(-1)]
+  const first = segments[0] ?? 0
+  const last = segments.at(-1) ?? 0
   const archived = archives.at(-1)?.segment ?? 0
   const kept = [...archives.map((archive) => archive.snapshot), snapshot?.id]
   const names = readdirSync(folder)

@@ -1,6 +1,6 @@
 // Test program: becomes another user, opens the storage at the given path, and prints the result.
 
-import { becomeNobody } from '../../../test/support/switch-user.ts'
+import { becomeNobody } from '@quorate/test-support/switch-user'
 import { openStorage } from './open-storage.ts'
 
 becomeNobody()

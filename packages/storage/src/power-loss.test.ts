@@ -7,9 +7,9 @@ import { open } from 'node:fs/promises'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import type { Entry } from '@quorate/core/ports'
+import { isSample } from '@quorate/test-support/sample'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { isSample } from '../../../test/support/sample.ts'
 import { openStorage } from './open-storage.ts'
 import {
   afterPowerLoss,

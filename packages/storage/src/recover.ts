@@ -124,7 +124,7 @@ async function read(folder: string, segments: readonly number[]): Promise<Recove
   const contents = new Contents()
   const entries = new IndexedValues<Entry>()
   let lastBatch = 0
-let usedBytes = 0
+  let usedBytes = 0
   for (const segment of segments) {
     const reader = await readerOf(folder, segment)
     if (lastBatch === 0) lastBatch = reader.number - 1

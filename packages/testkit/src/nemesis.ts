@@ -7,9 +7,9 @@ export { type Fault, KillBudget, killsReplica } from './nemesis/faults.ts'
 export { instantMs } from './nemesis/journal.ts'
 export type {
   ClientInput,
-  RegisterResult,
   Register,
   RegisterKey,
+  RegisterResult,
   ReplicaSettings,
   Report,
   StatusSummary,

@@ -1,11 +1,11 @@
 // Writes the declarations of a user's packages, which can import only their direct dependencies, as under pnpm. The
 // compiler fails if an inferred type has no name in these. Needs the npm registry.
 
-import { isPublic } from '../../docs/public-api.ts'
 import { copyFileSync, mkdirSync, readFileSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { ok } from 'uvu/assert'
 import { pathsBelow, readCodeBlocks } from '../../docs/markdown.ts'
+import { isPublic } from '../../docs/public-api.ts'
 import { root } from '../../root.ts'
 import { temporaryFolder } from '../../temporary-folder.ts'
 import { run, tool } from '../../tools.ts'

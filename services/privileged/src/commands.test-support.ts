@@ -1,6 +1,6 @@
 // Launches shell commands for tests.
 
-import { waitUntil } from '../../../test/support/wait-until.ts'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import type { Exit, Launcher, LaunchOptions } from './index.ts'
 
 export interface Launched {

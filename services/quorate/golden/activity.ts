@@ -2,9 +2,9 @@
 
 import type { Work } from '@quorate/client'
 import { Table } from '@quorate/core'
-import type { Stored } from '@quorate/core/ports'
 import { commandsOf } from '@quorate/core/internal/tools'
-import { waitUntil } from '../../../test/support/wait-until.ts'
+import type { Stored } from '@quorate/core/ports'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { service } from '../src/serve.ts'
 import type { Group } from './group.ts'
 
@@ -53,9 +53,9 @@ async function exerciseStore({ nodes, store }: Group, prefix: string): Promise<v
 async function exerciseLocks({ nodes }: Group, prefix: string): Promise<void> {
   const { submit } = nodes[0].replica.part('locks')
   const holder = `${prefix}1`
-const waiter = `${prefix}2`
-const closed = `${prefix}3`
-const ended = `${prefix}4`
+  const waiter = `${prefix}2`
+  const closed = `${prefix}3`
+  const ended = `${prefix}4`
   const acquire = (session: string, id: string, waitMs: number | null = 0) => {
     const wants = [
       { mode: 'exclusive', lock: prefix + id },

@@ -3,8 +3,8 @@
 import { join } from 'node:path'
 import { JobClient, LockClient, StoreClient } from '@quorate/client'
 import { MemoryNetwork } from '@quorate/core'
-import type { Stored } from '@quorate/core/ports'
 import { stateAtEnd } from '@quorate/core/internal/tools'
+import type { Stored } from '@quorate/core/ports'
 import { type OpenNode, openNode } from '@quorate/server'
 import { openStorage, readStorage } from '@quorate/storage'
 import { timeouts } from '../src/program.test-support.ts'
@@ -27,8 +27,8 @@ export async function openGroup(folder: string) {
   await Promise.all(nodes.map(({ replica }) => replica.ready()))
   const options = { urls: [await nodes[0].listen(0)], token, ...timeouts }
   const store = new StoreClient(options)
-const locks = new LockClient(options)
-const jobs = new JobClient(options)
+  const locks = new LockClient(options)
+  const jobs = new JobClient(options)
   const close = async (): Promise<void> => {
     for (const client of [store, locks, jobs]) await client.close()
     await Promise.all(nodes.map((node) => node.close()))

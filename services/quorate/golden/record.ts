@@ -4,8 +4,8 @@ import { execFileSync } from 'node:child_process'
 import { cpSync, existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import type { Stored } from '@quorate/core/ports'
 import { stateAtEnd } from '@quorate/core/internal/tools'
+import type { Stored } from '@quorate/core/ports'
 import { createCli, main, UsageError } from '@quorate/server/internal/command-line'
 import { backUp, readStorage } from '@quorate/storage'
 import { openBackup } from '@quorate/storage/internal'
@@ -73,7 +73,7 @@ async function record(target: string): Promise<void> {
 
   const { stored, close } = await openBackup(backupFile)
   const storage = await summarizeStorage(dataDirectories)
-const backup = await summarize(stored).finally(close)
+  const backup = await summarize(stored).finally(close)
   writeFileSync(join(target, 'states.json'), `${JSON.stringify({ storage, backup, exchange }, null, 2)}\n`)
   console.log(target)
 }

@@ -225,7 +225,7 @@ const wakeMs = 250
 export async function checkWakeUps(cluster: ServiceCluster, commands: number): Promise<void> {
   const { random } = cluster
   const nodeid = random.pick(cluster.nodes)
-const org = pickOrg(random)
+  const org = pickOrg(random)
   await using user = connect<Simulated>(cluster.urls('direct', nodeid), { token: createToken(org) })
   const all = watchNames.map((name) => {
     const watched = pickWatch(random, name)

@@ -144,7 +144,7 @@ export function pickEdits(random: Random): z.infer<typeof edit>[] {
     }))
   return Array.from({ length: random.pick([1, 1, 1, 3]) }, () => {
     const key = random.pick(keys)
-const org = pickOrg(random)
+    const org = pickOrg(random)
     if (random.oneIn(40)) return { kind: 'clear' }
     const kind = random.pick([
       'put',

@@ -11,7 +11,7 @@ export function createLedgerWorkload(): Workload & { task(key: string, signal: A
   const claims = new Claims()
   const copy = new Map<string, string>()
   let confirmed = 0
-let watchedCount = 0
+  let watchedCount = 0
   let seen: SimulatedRun | undefined
   const running = new Map<string, AbortSignal>()
 

@@ -3,8 +3,8 @@
 
 import { strict as assert } from 'node:assert'
 import { type ClientOptions, connect, JobClient, LockClient, StoreClient } from '@quorate/client'
+import { takeSample } from '@quorate/test-support/sample'
 import { test } from 'uvu'
-import { takeSample } from '../../../test/support/sample.ts'
 import { playScene, type Scene } from './scene.ts'
 import type { Simulated } from './service.ts'
 

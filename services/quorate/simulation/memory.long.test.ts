@@ -1,6 +1,6 @@
+import { collectGarbage } from '@quorate/test-support/collect-garbage'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
-import { collectGarbage } from '../../../test/support/collect-garbage.ts'
-import { waitUntil } from '../../../test/support/wait-until.ts'
 import { playScene } from './scene.ts'
 
 test('a run leaves nothing in memory, so that one process can play thousands', async () => {

@@ -1,8 +1,8 @@
 // Needs its own process: a real timer of an earlier test must not fire on virtual time.
 
+import { isSample } from '@quorate/test-support/sample'
 import { test } from 'uvu'
 import { unreachable } from 'uvu/assert'
-import { isSample } from '../../../test/support/sample.ts'
 import { scenarios } from './scenarios.ts'
 
 /** One scenario for each guarantee about data or access. */

@@ -1,9 +1,9 @@
 // Plays a few seeds, and only one in a sample. `npm run simulate:services` plays many.
 
+import { isSample, unlessSample } from '@quorate/test-support/sample'
 import { runSimulation } from '@quorate/testkit'
 import { test } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
-import { isSample, unlessSample } from '../../../test/support/sample.ts'
 
 const file = new URL('simulation.ts', import.meta.url)
 

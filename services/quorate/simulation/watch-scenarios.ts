@@ -54,7 +54,7 @@ export const watchScenarios: Readonly<Record<string, () => Promise<void>>> = {
       const { submit, watch } = scene.client.part('board')
       const keys = [...'abcdefgh']
       const inChanges = watch.table(input)
-const inFirstList = watch.table(input)
+      const inFirstList = watch.table(input)
       await inChanges.next()
       await submit.edit(keys.map((key) => ({ kind: 'put', key, org: 'a', rank: 0, length: 100_000 })))
       await inFirstList.start()

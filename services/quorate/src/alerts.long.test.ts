@@ -4,9 +4,6 @@ import { readFileSync } from 'node:fs'
 import { JobClient } from '@quorate/client'
 import type { ReplicaStatus } from '@quorate/core'
 import { DevGroup } from '@quorate/server'
-import { suite } from 'uvu'
-import { equal, ok } from 'uvu/assert'
-import { parse } from 'yaml'
 import {
   type Phase,
   playPhases,
@@ -15,9 +12,12 @@ import {
   rulesPath,
   runPromtool,
   type Scrapes,
-} from '../../../test/support/alerts.ts'
-import { createNodeMaps } from '../../../test/support/node-maps.ts'
-import { waitUntil } from '../../../test/support/wait-until.ts'
+} from '@quorate/test-support/alerts'
+import { createNodeMaps } from '@quorate/test-support/node-maps'
+import { waitUntil } from '@quorate/test-support/wait-until'
+import { suite } from 'uvu'
+import { equal, ok } from 'uvu/assert'
+import { parse } from 'yaml'
 import { finish, type Nodes, openNodes, timeouts, token, urlsOf } from './program.test-support.ts'
 import { service } from './serve.ts'
 

@@ -72,7 +72,8 @@ export function completionCommands(cli: Command, io: Io): void {
 
 /** Returns candidates for the last word. Some may not start with the letters that were typed. */
 async function candidates(cli: AnyCommand, words: readonly string[]): Promise<readonly string[]> {
-  const [before, last = ''] = [words.slice(0, -1), words.at(-1)]
+  const before = words.slice(0, -1)
+  const last = words.at(-1) ?? ''
   let command = cli
   let given = 0
   let isHelp = false

@@ -7,9 +7,9 @@ import { createServer } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { openOperatorSocket } from '@quorate/server/internal'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
-import { waitUntil } from '../../../test/support/wait-until.ts'
 import { finish, type Nodes, openNodes, start } from './program.test-support.ts'
 
 const test = suite<{ nodes: Nodes; folder: string }>('quorate force')

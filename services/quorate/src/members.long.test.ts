@@ -1,8 +1,8 @@
 // `quorate members add`, `remove` and `replace`, with three nodes in this process.
 
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
-import { waitUntil } from '../../../test/support/wait-until.ts'
 import { finish, type Nodes, openNodes, start, token, urlsOf } from './program.test-support.ts'
 
 const test = suite<{ nodes: Nodes }>('quorate members')

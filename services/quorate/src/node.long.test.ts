@@ -5,9 +5,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { JobClient } from '@quorate/client'
 import { lockHolder } from '@quorate/locks'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
-import { waitUntil } from '../../../test/support/wait-until.ts'
 import { openJobNodes } from './job/nodes.test-support.ts'
 import { finish, type Nodes, start, timeouts, token, urlsOf } from './program.test-support.ts'
 
@@ -33,14 +33,14 @@ test.after(async ({ nodes, client, folder }) => {
   rmSync(folder, { recursive: true })
 })
 
-const untilStatus = ({ client }: Context, run: number, status: string) =>
+const untilRunIs = ({ client }: Context, run: number, status: string) =>
   waitUntil(async () => (await client.getRun(run))?.status === status)
 
 test('drain shows the runs that it waits for, and new runs go to other nodes', async (context) => {
   const { client, folder } = context
   await client.put('slow', { command: `while [ ! -e ${folder}/end ]; do sleep 0.05; done`, whenLost: 'fail' })
   const [run = 0] = await client.run('slow')
-  await untilStatus(context, run, 'running')
+  await untilRunIs(context, run, 'running')
   const node = `${(await client.getRun(run))?.node}`
   const impatient = await finish('node', 'drain', node, '--timeout', '0')
   equal([impatient.code, impatient.out], [1, [`Node ${node} is draining. Waiting for run ${run} of slow`]])
@@ -50,7 +50,7 @@ test('drain shows the runs that it waits for, and new runs go to other nodes', a
   await client.put('quick', { command: 'true' })
   for (let count = 0; count < 3; count++) {
     const [other = 0] = await client.run('quick')
-    await untilStatus(context, other, 'succeeded')
+    await untilRunIs(context, other, 'succeeded')
     ok(`${(await client.getRun(other))?.node}` !== node)
   }
   writeFileSync(join(folder, 'end'), '')
@@ -66,10 +66,10 @@ test('the run of a job for every node waits until the node is resumed', async (c
   is((await finish('node', 'drain', '2')).code, 0)
   await client.put('everywhere', { command: 'true', nodes: 'every' })
   const [first = 0, second = 0, third = 0] = await client.run('everywhere')
-  for (const run of [first, third]) await untilStatus(context, run, 'succeeded')
+  for (const run of [first, third]) await untilRunIs(context, run, 'succeeded')
   is((await client.getRun(second))?.status, 'waiting')
   equal(await finish('node', 'resume', '2'), { code: 0, out: ['Node 2 is resumed'], problems: [] })
-  await untilStatus(context, second, 'succeeded')
+  await untilRunIs(context, second, 'succeeded')
 })
 
 test('a run that waits for its lock does not delay a drain', async (context) => {
@@ -83,7 +83,7 @@ test('a run that waits for its lock does not delay a drain', async (context) => 
   match((await finish('status')).out.join('\n'), 'All nodes are drained')
   await finish('node', 'resume', '3')
   held.release()
-  await untilStatus(context, run, 'succeeded')
+  await untilRunIs(context, run, 'succeeded')
 })
 
 test('an application with handlers moves to another node', async (context) => {
@@ -96,7 +96,7 @@ test('an application with handlers moves to another node', async (context) => {
   await finish('node', 'drain', '1')
   await client.put('greeting', { handler: 'greet' })
   const [run = 0] = await client.run('greeting')
-  await untilStatus(context, run, 'succeeded')
+  await untilRunIs(context, run, 'succeeded')
   stop.abort()
   await working
 })

@@ -1,8 +1,8 @@
 // The web page in a real browser: the way to a key in a large store, and from a problem or event to its subject.
 
 import { StoreClient } from '@quorate/client'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { equal, is, match } from 'uvu/assert'
-import { waitUntil } from '../../../test/support/wait-until.ts'
 import { putKey } from './kv/keys.test-support.ts'
 import { pageSuite } from './page.test-support.ts'
 import { timeouts } from './program.test-support.ts'

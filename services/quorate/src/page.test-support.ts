@@ -2,10 +2,10 @@
 
 import { spawnSync } from 'node:child_process'
 import { DevGroup } from '@quorate/server'
+import { hangLimitMs } from '@quorate/test-support/wait-until'
 import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core'
 import * as uvu from 'uvu'
 import { build } from 'vite'
-import { hangLimitMs } from '../../../test/support/wait-until.ts'
 import { type Services, service } from './serve.ts'
 
 export interface PageContext {

@@ -2,9 +2,9 @@
 
 import { type HandlerRun, LockClient, type RunInfo } from '@quorate/client'
 import { DevGroup } from '@quorate/server'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import { equal, is, not } from 'uvu/assert'
-import { waitUntil } from '../../../test/support/wait-until.ts'
 import type { Nodes } from './program.test-support.ts'
 import { service } from './serve.ts'
 
@@ -100,7 +100,8 @@ test('a client may start a job, but neither change it nor read the log', async (
   const statusOf = async (url: string, payload: object): Promise<number> =>
     (await group.node(1).app.inject({ method: 'POST', url, headers: { authorization }, payload })).statusCode
   is(await statusOf('/commands/jobs/run', { job }), 200)
-  for (const name of ['put', 'delete', 'pause']) is(await statusOf(`/commands/jobs/${name}`, { job }), 403, name)
+  for (const name of ['put', 'delete', 'pause'])
+    is(await statusOf(`/commands/jobs/${name}`, { job }), 403, name)
   for (const kind of ['queries', 'watches']) is(await statusOf(`/${kind}/admin/log`, {}), 403, kind)
 })
 

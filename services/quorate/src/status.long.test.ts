@@ -1,8 +1,8 @@
 // Output and exit codes of `quorate status`, `members` and `events`, with three nodes in this process.
 
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
-import { waitUntil } from '../../../test/support/wait-until.ts'
 import { finish, type Nodes, openNodes, start, urlsOf } from './program.test-support.ts'
 import { version } from './version.ts'
 

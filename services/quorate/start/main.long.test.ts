@@ -2,9 +2,9 @@
 
 import { once } from 'node:events'
 import { text } from 'node:stream/consumers'
+import { occupyPort } from '@quorate/test-support/occupy-port'
 import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
-import { occupyPort } from '../../../test/support/occupy-port.ts'
 import { run, start } from './main-process.test-support.ts'
 import { tour } from './tour.ts'
 

@@ -1,8 +1,14 @@
 // `npm start` runs the playground: three nodes with all services, a sample load and a guided tour, until Ctrl-C.
 
-import { CliError, createCli, main, UsageError, wholeNumber } from '@quorate/server/internal/command-line'
 import { interruption, phraseForCli } from '@quorate/server/internal'
-import { openLog, openMemoryStage, Playground, type Stage, servePlayground } from '@quorate/server/internal/playground'
+import { CliError, createCli, main, UsageError, wholeNumber } from '@quorate/server/internal/command-line'
+import {
+  openLog,
+  openMemoryStage,
+  Playground,
+  type Stage,
+  servePlayground,
+} from '@quorate/server/internal/playground'
 import { clusterUnavailable } from '@quorate/testkit'
 import { unpackCorosync } from '../../../scripts/unpack-corosync.ts'
 import { examples, service } from '../src/serve.ts'

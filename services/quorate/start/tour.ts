@@ -34,7 +34,7 @@ async function isolate(playground: Playground): Promise<string> {
   for (const count of [1, 2, 3]) await put(playground, 'missed', `${count}`)
   return playground.until('node 3 is behind', ([first, , third]) => {
     const ahead = first?.applied ?? 0
-const behind = third?.applied ?? 0
+    const behind = third?.applied ?? 0
     return (
       ahead > behind &&
       `Nodes 1 and 2 are a majority and have reached entry ${ahead}, while node 3 is stuck at entry ${behind} and rejects writes.`

@@ -1,17 +1,17 @@
 // A short request can concern long values and many rows. The limits count these, and not only the request.
 
 import { type Context, Rejection } from '@quorate/core'
+import { unlessSample } from '@quorate/test-support/sample'
 import { MachineStage } from '@quorate/testkit'
 import { test } from 'uvu'
 import { equal, is, ok, throws } from 'uvu/assert'
-import { unlessSample } from '../../../test/support/sample.ts'
 import { Revision } from './machine/changes.ts'
 import { sweep } from './machine/compaction.ts'
 import { store } from './machine/machine.ts'
 import type { RangeQuery } from './machine/reads.ts'
 import { defaultSettings } from './machine/settings.ts'
 import { initialState, oneKey } from './machine/state.ts'
-import { type Comparison, inspect, type TransactionStep, readResult } from './machine/transactions.ts'
+import { type Comparison, inspect, readResult, type TransactionStep } from './machine/transactions.ts'
 import { Watches } from './server/watches.ts'
 
 const caller = { name: 'ann', hasShare: true }

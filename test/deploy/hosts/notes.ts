@@ -7,7 +7,7 @@ import { root } from '../../../scripts/root.ts'
 import { temporaryFolder } from '../../../scripts/temporary-folder.ts'
 import { buildFromSources } from '../../support/deploy/build.ts'
 import { home } from '../../support/deploy/host.ts'
-import { waitUntil } from '../../support/wait-until.ts'
+import { waitForValue } from '../../support/wait-until.ts'
 import { host, hosts } from './set-up.ts'
 
 const folder = temporaryFolder('notes')
@@ -39,16 +39,8 @@ export async function checkFails(id: number, command: string, reason: RegExp): P
 }
 
 /** Waits until the output of a command matches, and returns it. */
-export async function untilOutput(id: number, command: string, expected: RegExp): Promise<string> {
-  let output = ''
-  await waitUntil(async () => {
-    output = (await host(id).exec(`${command} 2>&1`)).stdout
-    return expected.test(output)
-  }, `${expected}`).catch((error: Error) =>
-    Promise.reject(new Error(`${error.message}. ${command} prints ${output}`)),
-  )
-  return output
-}
+export const untilOutput = (id: number, command: string, expected: RegExp): Promise<string> =>
+  waitForValue(async () => (await host(id).exec(`${command} 2>&1`)).stdout, expected)
 
 export const untilNotesReady = (id: number): Promise<string> =>
   untilOutput(id, 'notes status', /^All nodes are ready\. /)

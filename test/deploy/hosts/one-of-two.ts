@@ -3,21 +3,10 @@
 
 import { is, match, not } from 'uvu/assert'
 import { waitUntil } from '../../support/wait-until.ts'
+import { untilOutput } from './notes.ts'
 import { host, hostSuite, hosts, runCase, startPcsPair, untilReady } from './set-up.ts'
 
 const test = hostSuite('one of two hosts')
-
-/** Waits until the status of a host says this, and returns it. */
-async function untilStatus(id: number, expected: RegExp): Promise<string> {
-  let printed = ''
-  await waitUntil(async () => {
-    printed = (await host(id).exec('quorate status')).stdout
-    return expected.test(printed)
-  }, `${expected} on host ${id}`).catch((error: Error) => {
-    throw new Error(`${error.message}; the status is ${printed}`)
-  })
-  return printed
-}
 
 const write = (id: number, value: string): Promise<void> =>
   waitUntil(async () => (await host(id).exec(`quorate kv put last ${value}`)).code === 0, 'a write')
@@ -40,7 +29,7 @@ async function returnAlone(value: string): Promise<string> {
   await host(1).run('pcs cluster stop b')
   await write(1, value)
   await host(1).losePower()
-  return untilStatus(1, /Nothing can be committed here: this node has all data/)
+  return untilOutput(1, 'quorate status', /Nothing can be committed here: this node has all data/)
 }
 
 /** Runs a command that must fail, and then the one that its error suggests. Returns the error. */
@@ -70,7 +59,7 @@ test('the host with all data returns alone, and advises `pcs quorum unblock`, wh
   )
   // Without a terminal, pcs cannot ask for its confirmation.
   await host(1).run('pcs quorum unblock --force')
-  await untilStatus(1, /^1 +ready/m)
+  await untilOutput(1, 'quorate status', /^1 +ready/m)
   is(await host(1).run('quorate kv get last'), 'unblocked')
   match(await host(1).run('quorate fenced 2'), 'already works without node 2')
   await host(2).run('pcs cluster start')
@@ -90,7 +79,7 @@ test('the host that has handed over says that the other one has newer data', asy
   await write(1, 'newer')
   await host(1).run('pcs cluster stop --force')
   await host(2).run('pcs cluster start')
-  not.match(await untilStatus(2, /node 1 is missing.*newer data there/), 'unblock')
+  not.match(await untilOutput(2, 'quorate status', /node 1 is missing.*newer data there/), 'unblock')
   await host(1).run('pcs cluster start')
   await expectHealth('newer')
 })
@@ -98,16 +87,16 @@ test('the host that has handed over says that the other one has newer data', asy
 test('without pcs, the command of pacemaker.md ends the wait', async () => {
   await returnAlone('cancelled')
   await runCase('cancel-wait')
-  await untilStatus(1, /^1 +ready/m)
+  await untilOutput(1, 'quorate status', /^1 +ready/m)
   await host(2).run('pcs cluster start')
   await expectHealth('cancelled')
 })
 
 test('a host that cannot know says so, and `force --missing` keeps both voters', async () => {
   await host(2).run('systemctl stop pacemaker; systemctl kill --signal=KILL corosync; systemctl stop quorate')
-  await untilStatus(1, /This node has all data.*`quorate fenced 2`/)
+  await untilOutput(1, 'quorate status', /This node has all data.*`quorate fenced 2`/)
   await host(1).losePower()
-  await untilStatus(1, /cannot know whether node 2 continued.*quorate force/)
+  await untilOutput(1, 'quorate status', /cannot know whether node 2 continued.*quorate force/)
   match(
     (await host(1).exec('quorate force --missing 2 --voters 1')).stderr,
     /\n {2}quorate force --missing 2\n/,
@@ -120,7 +109,8 @@ test('a host that cannot know says so, and `force --missing` keeps both voters',
 
 test('a healthy group gives up a voter only after a confirmation, and the status says how to undo that', async () => {
   match(await runSuggested(1, 'quorate force --voters 2'), 'node 1 would lose the vote for good')
-  const [, cure = ''] = /"(quorate force .*?)"/.exec(await untilStatus(1, /node 1 cannot vote/)) ?? []
+  const [, cure = ''] =
+    /"(quorate force .*?)"/.exec(await untilOutput(1, 'quorate status', /node 1 cannot vote/)) ?? []
   await runSuggested(1, cure)
   await expectHealth('forced')
 })
@@ -132,13 +122,13 @@ test('without two_node, pacemaker.md gives one host a quorum, and the status say
     await host(1).run('corosync-cfgtool -R')
   }
   await setTwoNode(0)
-  await untilStatus(1, /Set "two_node: 1".*corosync-cfgtool -R/)
+  await untilOutput(1, 'quorate status', /Set "two_node: 1".*corosync-cfgtool -R/)
   await host(2).run('pcs cluster stop --force')
-  await untilStatus(1, /has all data, but Corosync has no quorum/)
+  await untilOutput(1, 'quorate status', /has all data, but Corosync has no quorum/)
   await runCase('expected-votes')
   await write(1, 'expected')
   await host(2).run('pcs cluster start')
-  await untilStatus(1, /^2 +ready/m)
+  await untilOutput(1, 'quorate status', /^2 +ready/m)
   await setTwoNode(1)
   await expectHealth('expected')
 })

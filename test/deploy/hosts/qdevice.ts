@@ -13,8 +13,6 @@ const confPath = '/etc/corosync/corosync.conf'
 const onBoth = (commands: string): Promise<string[]> =>
   Promise.all([1, 2].map((id) => host(id).run(commands)))
 const doctor = async (): Promise<string> => (await host(1).exec('quorate doctor')).stdout
-const untilStatus = (id: number, expected: RegExp): Promise<string> =>
-  untilOutput(id, 'quorate status', expected)
 const untilQdeviceVotes = (id: number): Promise<string> =>
   untilOutput(id, 'corosync-quorumtool -s', / A,V,.*local/)
 
@@ -58,7 +56,7 @@ async function expectHealth(value: string): Promise<void> {
 /** Host b loses power. Returns the command that the status of host a advises. */
 async function loseSecond(): Promise<string> {
   await host(2).cutPower()
-  return readAdvice(await untilStatus(1, /This node has all data/), 'certainly off')
+  return readAdvice(await untilOutput(1, 'quorate status', /This node has all data/), 'certainly off')
 }
 
 /** Host a continues alone, and loses power. Host b returns, and is forced. Returns the output of `quorate force`. */
@@ -86,7 +84,7 @@ async function bootFirstApart(): Promise<void> {
 async function surviveAlone(value: string): Promise<void> {
   await host(3).run('systemctl stop corosync-qnetd')
   await checkFails(1, await loseSecond(), /does not let the group continue.*If the qdevice is down/)
-  const status = await untilStatus(1, /only while its host is certainly off/)
+  const status = await untilOutput(1, 'quorate status', /only while its host is certainly off/)
   not.match(status, 'pcs')
   const advice = readAdvice(status, 'If the qdevice is down')
   match(await doctor(), advice)
@@ -94,12 +92,12 @@ async function surviveAlone(value: string): Promise<void> {
   await write(1, value)
   await host(3).run('systemctl start corosync-qnetd')
   await host(2).restorePower()
-  const reminder = await untilStatus(1, /^All nodes are ready.*The qdevice has no vote/s)
+  const reminder = await untilOutput(1, 'quorate status', /^All nodes are ready.*The qdevice has no vote/s)
   const undo = readAdvice(status, 'undo this')
   is(readAdvice(reminder, 'that host is back'), undo)
   await host(1).run(undo)
   await expectHealth(value)
-  await untilStatus(1, /^All nodes are ready(?!.*has no vote)/s)
+  await untilOutput(1, 'quorate status', /^All nodes are ready(?!.*has no vote)/s)
 }
 
 test('two hosts and a qdevice, configured as by pcs or Proxmox, run two services', async () => {
@@ -126,7 +124,7 @@ test('`status` and `doctor` say that nobody reports a fencing, unless the group 
     await untilOutput(1, `${name} status`, /survives no failure unattended.*\n.*three voters.*majority/)
   match(await doctor(), /^warning +fencing .*\n.*Three voters with the policy majority/m)
   await host(1).run('quorate token create manager --role fencer')
-  await untilStatus(1, /^All nodes are ready(?!.*unattended)/s)
+  await untilOutput(1, 'quorate status', /^All nodes are ready(?!.*unattended)/s)
 })
 
 test('`status` and `doctor` say that a host does not wait after a boot', async () => {
@@ -144,7 +142,7 @@ test('`force` names the other service, and its advice keeps the other host from 
   match(printed, 'See "notes status"')
   await cluster.partition([[1], [2, 3]])
   await host(1).restorePower()
-  await untilStatus(1, /Corosync has no quorum/)
+  await untilOutput(1, 'quorate status', /Corosync has no quorum/)
   await runCase('hold-back')
   await cluster.partition([[1, 3], [2]])
   await host(1).losePower()
@@ -158,18 +156,18 @@ test('`force` names the other service, and its advice keeps the other host from 
 
 test('wait_for_all alone does not keep a host from continuing with old data, and `status` knows this', async () => {
   await addQuorumLines(['wait_for_all: 1'])
-  await untilStatus(1, /Set "expected_votes: 3" in/)
+  await untilOutput(1, 'quorate status', /Set "expected_votes: 3" in/)
   await forceSecond()
   await bootFirstApart()
-  await untilStatus(1, /^1 +ready/m)
+  await untilOutput(1, 'quorate status', /^1 +ready/m)
   is(await host(1).run('quorate kv get last'), 'abandoned')
   await cluster.heal()
   await expectHealth('forced')
 })
 
 test('with the advised settings, which are those of cluster.md, the host waits', async () => {
-  await addQuorumLines([readAdvice(await untilStatus(1, /Set "/), 'Set ')])
-  await untilStatus(1, /^All nodes are ready\. /)
+  await addQuorumLines([readAdvice(await untilOutput(1, 'quorate status', /Set "/), 'Set ')])
+  await untilOutput(1, 'quorate status', /^All nodes are ready\. /)
   const conf = await host(1).run(`cat ${confPath}`)
   for (const line of `${caseOf('qdevice')[0]?.text}`.trim().split(/\n */)) match(conf, line)
   await forceSecond()
@@ -192,7 +190,9 @@ test('a report to one service names the other one', async () => {
 test('the host with all data boots alone, and the advice ends its wait', async () => {
   await host(1).losePower()
   await untilQdeviceVotes(1)
-  await host(1).run(readAdvice(await untilStatus(1, /has all data/), 'If the qdevice works'))
+  await host(1).run(
+    readAdvice(await untilOutput(1, 'quorate status', /has all data/), 'If the qdevice works'),
+  )
   await write(1, 'booted')
   await host(2).restorePower()
   await expectHealth('booted')
@@ -205,7 +205,9 @@ test('both hosts boot without the qdevice, and the advice ends their wait', asyn
   await host(3).run('systemctl stop corosync-qnetd')
   for (const id of [1, 2]) await host(id).cutPower()
   for (const id of [1, 2]) await host(id).restorePower()
-  await host(1).run(readAdvice(await untilStatus(1, /all voters are present/), 'stop waiting'))
+  await host(1).run(
+    readAdvice(await untilOutput(1, 'quorate status', /all voters are present/), 'stop waiting'),
+  )
   await write(1, 'both')
 })
 

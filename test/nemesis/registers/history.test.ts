@@ -1,6 +1,6 @@
 // Tests how a run is judged: the operations of the clients are compared with the final state of the replicas.
 
-import type { ClientInput, RegisterResult, Register } from '@quorate/testkit/internal/nemesis'
+import type { ClientInput, Register, RegisterResult } from '@quorate/testkit/internal/nemesis'
 import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { History, judge, type Recorded } from './history.ts'

@@ -10,9 +10,9 @@ import {
 } from '@quorate/testkit'
 import {
   type ClientInput,
-  type RegisterResult,
   type Register,
   type RegisterKey,
+  type RegisterResult,
   violationInOrder,
 } from '@quorate/testkit/internal/nemesis'
 

@@ -107,7 +107,12 @@ function judgeResponses(
         : { output: outcome.response, returnedAt: outcome.returnedAt }
     return place === null
       ? []
-      : [{ place, operation: { client, input, invokedAt, ...end } as RecordedOperation<Request, StoreResponse> }]
+      : [
+          {
+            place,
+            operation: { client, input, invokedAt, ...end } as RecordedOperation<Request, StoreResponse>,
+          },
+        ]
   })
   placed.sort((a, b) => a.place - b.place || a.operation.invokedAt - b.operation.invokedAt)
   const model: Model<{ revision: number }, Request, StoreResponse> = {

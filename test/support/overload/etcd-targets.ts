@@ -2,7 +2,7 @@
 
 import { readEtcdProtocol } from '@quorate/store/internal'
 import protobuf, { type Type } from 'protobufjs'
-import { findPath } from '../../etcd/interfaces.ts'
+import { findPath } from '../etcd/interfaces.ts'
 
 export interface EtcdTarget {
   /** Such as `KV/Put`. */

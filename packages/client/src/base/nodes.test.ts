@@ -3,9 +3,9 @@
 import dns from 'node:dns'
 import { createServer, type ServerResponse } from 'node:http'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
-import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { Nodes } from './nodes.ts'
 import { listen } from './stand-in.test-support.ts'
 

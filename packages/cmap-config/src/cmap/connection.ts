@@ -113,8 +113,8 @@ export class CmapConnection extends CmapHandle {
     const iteration = new BigUint64Array(1)
     this.#keyed('cmap_iter_init', prefix, iteration)
     const name = Buffer.alloc(keyMemoryBytes)
-const length = new BigUint64Array(1)
-const number = new Int32Array(1)
+    const length = new BigUint64Array(1)
+    const number = new Int32Array(1)
     const keys: CmapKey[] = []
     try {
       for (;;) {

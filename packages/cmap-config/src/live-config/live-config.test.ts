@@ -1,10 +1,10 @@
 // Live configuration on an in-memory map.
 
 import { setTimeout as sleep } from 'node:timers/promises'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { z } from 'zod'
-import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { MemoryMap } from '../memory-map.ts'
 import { liveConfig } from './live-config.ts'
 import { ConfigError, type ConfigProblem } from './problems.ts'

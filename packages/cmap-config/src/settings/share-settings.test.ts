@@ -9,10 +9,10 @@ import {
   openReplica,
   type Replica,
 } from '@quorate/core'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { z } from 'zod'
-import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { MemoryMap } from '../memory-map.ts'
 import { shareSettings } from './share-settings.ts'
 

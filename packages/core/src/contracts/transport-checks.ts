@@ -178,9 +178,9 @@ type Items = Stay['items']
 /** Two members deliver the messages of one ring in the same order [1]. */
 function orderViolations(a: Stay, b: Stay): string[] {
   const inA = keysIn(a.items)
-const inB = keysIn(b.items)
+  const inB = keysIn(b.items)
   const setA = new Set(inA)
-const setB = new Set(inB)
+  const setB = new Set(inB)
   const difference = firstDifference(
     inA.filter((key) => setB.has(key)),
     inB.filter((key) => setA.has(key)),
@@ -207,10 +207,10 @@ function completenessViolations(a: Stay, b: Stay, inRing: readonly Stay[]): stri
 /** Compares the messages that `a` and `b` delivered. Returns the first difference that [5] does not allow. */
 function difference(a: Stay, b: Stay, inRing: readonly Stay[]): string | undefined {
   const fromA = bySender(a.items)
-const fromB = bySender(b.items)
+  const fromB = bySender(b.items)
   for (const sender of new Set([...fromA.keys(), ...fromB.keys()])) {
     const inA = fromA.get(sender) ?? []
-const inB = fromB.get(sender) ?? []
+    const inB = fromB.get(sender) ?? []
     const [loser, shorter, longer] = inA.length < inB.length ? [a, inA, inB] : [b, inB, inA]
     const lost = longer.length - shorter.length
     const origin = inRing.find((stay) => memberKey(stay.self) === sender)

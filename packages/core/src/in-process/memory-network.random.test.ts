@@ -2,9 +2,9 @@
 // all members. A failure names its seed. QUORATE_SEED=N plays only the run with seed N, and prints its transcript.
 
 import { setImmediate as nextTurn } from 'node:timers/promises'
+import { isSample } from '@quorate/test-support/sample'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { isSample } from '../../../../test/support/sample.ts'
 import { logViolations } from '../contracts/transport-checks.ts'
 import { describeEvent, memberKey } from '../contracts/transport-log.ts'
 import type { Channel, TransportEvent } from '../ports/transport.ts'

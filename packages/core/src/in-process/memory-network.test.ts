@@ -1,9 +1,9 @@
 // Behaviour that the `Transport` interface permits, shown on the in-memory network (docs/transport.md, "What is not
 // promised").
 
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { QuorateError } from '../errors.ts'
 import type { Channel, TransportEvent } from '../ports/transport.ts'
 import {

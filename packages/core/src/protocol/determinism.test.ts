@@ -1,8 +1,8 @@
 // Engines are deterministic: for the inputs of a recorded run, a new engine returns the same outputs, byte for byte.
 
+import { isSample } from '@quorate/test-support/sample'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { isSample } from '../../../../test/support/sample.ts'
 import { encodeMessage } from '../wire/message-bytes.ts'
 import { Engine } from './engine.ts'
 import { Ensemble } from './ensemble.test-support.ts'

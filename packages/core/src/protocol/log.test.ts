@@ -1,9 +1,9 @@
 // When the log in memory forgets entries, their memory is freed, and later entries keep their index.
 
 import { setImmediate as nextTurn } from 'node:timers/promises'
+import { collectGarbage } from '@quorate/test-support/collect-garbage'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { collectGarbage } from '../../../../test/support/collect-garbage.ts'
 import type { CommandsBody, EntryBody } from '../model/entry.ts'
 import type { Incarnation } from '../model/identity.ts'
 import { decodeBody, encodeBody } from '../wire/entry-bytes.ts'

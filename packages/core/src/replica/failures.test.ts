@@ -1,9 +1,9 @@
 // Partitions, crashes and restarts. Confirmed commands are kept, and each open call gets one answer.
 
 import { setImmediate } from 'node:timers/promises'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { waitUntil } from '../../../../test/support/wait-until.ts'
 import type { Rejection } from '../errors.ts'
 import { MemoryNetwork } from '../in-process/memory-network.ts'
 import { MemoryDisk } from '../in-process/memory-storage.ts'

@@ -1,8 +1,8 @@
 // Commands, reads and learners, and wrong arguments of callers.
 
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { QuorateError, Rejection } from '../errors.ts'
 import { MemoryNetwork } from '../in-process/memory-network.ts'
 import { defineMachine } from '../machine/define/define-machine.ts'

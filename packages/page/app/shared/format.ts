@@ -54,7 +54,7 @@ export const ownTimeZone = Intl.DateTimeFormat().resolvedOptions().timeZone
 /** Shows a local time, with the day unless it is today. Example: `tomorrow 02:00`. */
 export function dayAndTime(ms: number, nowMs: number): string {
   const then = new Date(ms)
-const now = new Date(nowMs)
+  const now = new Date(nowMs)
   const midnight = (date: Date): number => new Date(date).setHours(0, 0, 0, 0)
   const days = Math.round((midnight(then) - midnight(now)) / 86_400_000)
   if (days === 0) return clock(ms).replace(/:00$/, '')

@@ -14,7 +14,7 @@ export function applyEdit(text: string, shown: string): string {
   const before = withLineFeeds(text)
   const most = Math.min(before.length, shown.length)
   let head = 0
-let tail = 0
+  let tail = 0
   while (head < most && before[head] === shown[head]) head++
   while (head + tail < most && before.at(-1 - tail) === shown.at(-1 - tail)) tail++
   const isCrlf = items.includes('\r\n') && !items.includes('\n') && !items.includes('\r')

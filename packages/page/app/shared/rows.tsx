@@ -80,7 +80,7 @@ function FilledRows<Item>(props: RowsProps<Item>): JSX.Element {
   useEffect(() => {
     const element = box.current as HTMLDivElement
     const above = place * rowHeight
-const below = (place + 1) * rowHeight - element.clientHeight
+    const below = (place + 1) * rowHeight - element.clientHeight
     if (place < 0) return
     if (element.scrollTop > above) element.scrollTop = above
     if (element.scrollTop < below) element.scrollTop = below

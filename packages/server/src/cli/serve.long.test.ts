@@ -7,10 +7,10 @@ import { createInterface } from 'node:readline'
 import { text } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
 import { QuorateError, type Replica } from '@quorate/core'
+import { occupyPort } from '@quorate/test-support/occupy-port'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
-import { occupyPort } from '../../../../test/support/occupy-port.ts'
-import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { untilEnd } from './start/on-corosync.ts'
 
 const program = fileURLToPath(new URL('./serve.test-support.ts', import.meta.url))

@@ -120,7 +120,7 @@ export class Audit {
     if (this.#log === null) return 0
     const url = whole.slice(0, urlLengthMax)
     const text = `${verb} ${method} ${url}`
-const facts = { from, method, url, ...more }
+    const facts = { from, method, url, ...more }
     writeAudit(this.#log, identity.name, text, facts)
     return lineBytes + Buffer.byteLength(JSON.stringify([text, facts]))
   }

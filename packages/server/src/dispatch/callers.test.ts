@@ -2,10 +2,10 @@
 
 import { connect } from '@quorate/client'
 import { defineMachine, isUser, Rejection } from '@quorate/core'
+import { RawSocket } from '@quorate/test-support/raw-socket'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
 import { z } from 'zod'
-import { RawSocket } from '../../../../test/support/raw-socket.ts'
 import { patientLimits } from '../counter.test-support.ts'
 import { DevGroup } from '../node/dev-group.ts'
 import { defineService } from '../service/define-service.ts'

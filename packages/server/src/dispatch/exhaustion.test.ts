@@ -1,13 +1,13 @@
 // Through each adapter, clients try to use up a node's memory, its CPU time and its log.
 
 import { defineMachine } from '@quorate/core'
+import { collectGarbage } from '@quorate/test-support/collect-garbage'
+import { RawSocket } from '@quorate/test-support/raw-socket'
+import { takeSample } from '@quorate/test-support/sample'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
 import { z } from 'zod'
-import { collectGarbage } from '../../../../test/support/collect-garbage.ts'
-import { RawSocket } from '../../../../test/support/raw-socket.ts'
-import { takeSample } from '../../../../test/support/sample.ts'
-import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { defineService, operationsOf } from '../index.ts'
 import { rejectionsMax } from './audit.ts'
 import { adapters, deploy, post } from './guarantees.test-support.ts'

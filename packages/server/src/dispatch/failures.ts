@@ -1,7 +1,7 @@
 // Turns errors into what a client is told: a status, a code for applications, a message for people, and the outcome.
 
-import type { Codec } from '@quorate/client/internal'
 import { reasonOf } from '@quorate/client/base'
+import type { Codec } from '@quorate/client/internal'
 import type { QuorateErrorCode } from '@quorate/core'
 import { QuorateError, Rejection } from '@quorate/core'
 import { RequestError, ServiceBug } from '../errors.ts'

@@ -3,9 +3,9 @@
 import { randomUUID } from 'node:crypto'
 import { text } from 'node:stream/consumers'
 import { declareEvents, defineMachine, Rejection, Table } from '@quorate/core'
+import { RawSocket, toOptions } from '@quorate/test-support/raw-socket'
 import { pino } from 'pino'
 import { z } from 'zod'
-import { RawSocket, toOptions } from '../../../../test/support/raw-socket.ts'
 import { patientLimits } from '../counter.test-support.ts'
 import {
   addGauges,

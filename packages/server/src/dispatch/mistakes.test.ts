@@ -2,11 +2,11 @@
 
 import { connect } from '@quorate/client'
 import { declareEvents, defineMachine, QuorateError, Table } from '@quorate/core'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { pino } from 'pino'
 import { test } from 'uvu'
 import { equal, is, match, throws } from 'uvu/assert'
 import { z } from 'zod'
-import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { patientLimits } from '../counter.test-support.ts'
 import {
   addGauges,

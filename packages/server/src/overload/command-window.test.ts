@@ -2,9 +2,9 @@
 
 import { setImmediate as turn } from 'node:timers/promises'
 import { QuorateError } from '@quorate/core'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
-import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { CommandWindow, type Sender } from './command-window.ts'
 
 const createSender = (name: string, signal = new AbortController().signal): Sender => ({

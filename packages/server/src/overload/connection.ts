@@ -148,7 +148,7 @@ export class Connection implements Holder {
 
   #feed(piece: Buffer): void {
     const before = this.#request
-const wasOpen = this.#request?.complete === false
+    const wasOpen = this.#request?.complete === false
     this.#creditBytes -= piece.length
     this.#parse(piece)
     const ended = wasOpen ? before?.complete : this.#request !== before && this.#request?.complete

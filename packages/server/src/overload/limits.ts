@@ -59,7 +59,7 @@ export class Quota {
   /** Counts a request as open, until the returned function is called. @throws {RequestError} the client has too many */
   take(client: string): () => void {
     const used = this.#used.get(client) ?? 0
-const most = this.#most()
+    const most = this.#most()
     if (used >= most) throw this.#reject(client, most)
     const pool = isUserName(client) ? this.#users : this.#others
     if (pool.used >= pool.shares * most) {

@@ -104,7 +104,7 @@ export class Parts extends Readable {
   #account(): void {
     if (this.destroyed) return
     const piece = this.#piece
-const ahead = this.#source?.readableLength ?? 0
+    const ahead = this.#source?.readableLength ?? 0
     if (typeof piece === 'string') this.#connection.keep(ahead + this.#pieceBytes)
     else this.#connection.keep(ahead, piece)
   }

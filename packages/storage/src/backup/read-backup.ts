@@ -8,6 +8,7 @@ import { join } from 'node:path'
 import { addAbortSignal } from 'node:stream'
 import { types } from 'node:util'
 import { QuorateError } from '@quorate/core'
+import { endOf } from '@quorate/core/internal/tools'
 import {
   chainAfter,
   decodeBody,
@@ -17,7 +18,6 @@ import {
   type Stored,
   StoredEntry,
 } from '@quorate/core/ports'
-import { endOf } from '@quorate/core/internal/tools'
 import { bytesAt } from '../disk.ts'
 import { digestBytes, endHead, format, frameHeadBytes, type Header, kinds, magic, prefix } from './format.ts'
 import type { LongWork } from './write-backup.ts'

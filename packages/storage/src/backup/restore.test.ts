@@ -5,11 +5,9 @@ import fsPromises from 'node:fs/promises'
 import { syncBuiltinESMExports } from 'node:module'
 import { join } from 'node:path'
 import { MemoryNetwork, type QuorumPolicy } from '@quorate/core'
-import type { Stored } from '@quorate/core/ports'
 import { ChunkDecoder, type Incarnation, ReplicatedState } from '@quorate/core/internal/simulation'
 import { type NewGroup, type NewGroupOptions, stateAtEnd, upTo } from '@quorate/core/internal/tools'
-import { suite } from 'uvu'
-import { equal, is, match, ok } from 'uvu/assert'
+import type { Stored } from '@quorate/core/ports'
 import {
   type GroupOptions,
   ledger,
@@ -19,8 +17,10 @@ import {
   smallLog,
   TestFolder,
   words,
-} from '../../../../test/support/ledger.ts'
-import { waitUntil } from '../../../../test/support/wait-until.ts'
+} from '@quorate/test-support/ledger'
+import { waitUntil } from '@quorate/test-support/wait-until'
+import { suite } from 'uvu'
+import { equal, is, match, ok } from 'uvu/assert'
 import { openStorage } from '../open-storage.ts'
 import { restore } from './restore.ts'
 

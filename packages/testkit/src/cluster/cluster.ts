@@ -212,7 +212,7 @@ export class CorosyncCluster {
 
   async #setDirection(from: number, to: number, blocked: boolean): Promise<void> {
     const source = this.node(from).id
-const target = this.node(to).id
+    const target = this.node(to).id
     await this.#network.setBlocked((one, other) =>
       one === source && other === target ? blocked : this.#network.isBlocked(one, other),
     )

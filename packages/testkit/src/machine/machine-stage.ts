@@ -7,7 +7,6 @@ import type {
   StateMemory,
   StateOf,
 } from '@quorate/core'
-import type { LeaveReason } from '@quorate/core/ports'
 import {
   commandFailed,
   type EntryBody,
@@ -21,6 +20,7 @@ import {
   searchCron,
   withCaller,
 } from '@quorate/core/internal/simulation'
+import type { LeaveReason } from '@quorate/core/ports'
 
 type Offer = Parameters<ReplicatedState['effects']['offer']>[1]
 

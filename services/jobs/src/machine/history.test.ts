@@ -1,9 +1,9 @@
 // The history keeps a limited number of runs, and the end of their output.
 
 import { outputSizeMax } from '@quorate/client/internal/shared'
+import { unlessSample } from '@quorate/test-support/sample'
 import { suite } from 'uvu'
 import { equal, is } from 'uvu/assert'
-import { unlessSample } from '../../../../test/support/sample.ts'
 import { forgetExcess } from './history.ts'
 import { defaultSettings } from './settings.ts'
 import { Jobs } from './stage.test-support.ts'

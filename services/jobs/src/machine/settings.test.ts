@@ -1,5 +1,5 @@
+import { sweepSettings } from '@quorate/test-support/sweep'
 import { test } from 'uvu'
-import { sweepSettings } from '../../../../test/support/sweep.ts'
 import { settings } from './settings.ts'
 
 test('a setting counts exactly, or is refused', () => sweepSettings(settings))

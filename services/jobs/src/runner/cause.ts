@@ -20,8 +20,8 @@ export function describeCause(
   if (cause.type !== 'job') return cause
   const { job, on, run, node } = cause
   const message = clean(cause.message)
-const output = clean(cause.output)
-const host = cause.host && clean(cause.host)
+  const output = clean(cause.output)
+  const host = cause.host && clean(cause.host)
   const address = ['jobs', encodeURIComponent(job), ...(run === null ? [] : [run])].join('/')
   const link = pageUrl && `${pageUrl.replace(/\/$/, '')}/#/${address}`
   const ids = [node !== null && `node ${node}`, run !== null && `run ${run}`].filter(Boolean).join(', ')

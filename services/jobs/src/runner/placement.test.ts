@@ -2,9 +2,9 @@
 
 import type { JobSpec } from '@quorate/client'
 import { MemoryNetwork, openReplica } from '@quorate/core'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import { equal } from 'uvu/assert'
-import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { type JobsReplica, jobs } from '../machine/machine.ts'
 import { isOpen, type Run, runKey } from '../machine/state.ts'
 import { runJobs } from './runner.ts'

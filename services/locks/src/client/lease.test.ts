@@ -6,9 +6,9 @@ import { createServer } from 'node:http'
 import { fileURLToPath } from 'node:url'
 import { Fence, LockClient, type Session } from '@quorate/client'
 import { listen } from '@quorate/server/internal'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
 import { equal, is, match, ok, throws } from 'uvu/assert'
-import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { Nodes } from '../server/service.test-support.ts'
 
 test('the signals of a session and its lock fire after a pause, even if they were kept in variables', async () => {

@@ -4,8 +4,8 @@ import { once } from 'node:events'
 import { createServer, type IncomingMessage, request, type Server, type ServerResponse } from 'node:http'
 import { LockClient } from '@quorate/client'
 import { listen } from '@quorate/server/internal'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { equal, is } from 'uvu/assert'
-import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { type ClientContext, clientSuite, timeouts } from './client-suite.test-support.ts'
 
 const test = clientSuite('behind a proxy')

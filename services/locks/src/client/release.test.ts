@@ -1,8 +1,8 @@
 import { createServer } from 'node:http'
 import { type Lock, LockClient } from '@quorate/client'
 import { listen } from '@quorate/server/internal'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
-import { waitUntil } from '../../../../test/support/wait-until.ts'
 
 for (const method of ['release', Symbol.asyncDispose, Symbol.dispose] satisfies (keyof Lock)[])
   test(`${String(method)} is repeated if a node rejects it`, async () => {

@@ -1,8 +1,8 @@
 // Sessions and their locks, on three nodes with real sockets.
 
 import { LockClient, permits, ServiceError, type Session, shared } from '@quorate/client'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { equal, is, ok } from 'uvu/assert'
-import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { type ClientContext, clientSuite, openSessions, timeouts } from './client-suite.test-support.ts'
 
 const test = clientSuite('client sessions')

@@ -1,10 +1,10 @@
 // Plays random commands and checks the invariants after each. QUORATE_LOCK_RUNS=5000 plays more runs.
 
 import { Rejection } from '@quorate/core'
+import { isSample } from '@quorate/test-support/sample'
 import { Random } from '@quorate/testkit/internal/simulation'
 import { suite } from 'uvu'
 import { equal, ok } from 'uvu/assert'
-import { isSample } from '../../../../test/support/sample.ts'
 import { assertInvariants } from './invariants.test-support.ts'
 import { ask, exclusive, permits, type Stage, shared, stageOf } from './stage.test-support.ts'
 import type { Want } from './state.ts'

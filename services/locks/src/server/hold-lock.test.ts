@@ -1,9 +1,9 @@
 // Needs its own process: a real timer of an earlier test must not fire on virtual time.
 
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { ServiceCluster } from '@quorate/testkit/internal/simulation'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
-import { waitUntil } from '../../../../test/support/wait-until.ts'
 import type { LockNode } from './define.ts'
 import { type HeldLock, lockHolder } from './hold-lock.ts'
 import { type Context, nodesSuite } from './service.test-support.ts'

@@ -72,6 +72,6 @@ export class Renewals {
 export function groupRenewals(node: LockNode): (session: string) => Renewals {
   const submit = async (sessions: readonly string[]) => node.submit.keepAlive(sessions)
   const soon = new Renewals(50, submit)
-const later = new Renewals(300, submit)
+  const later = new Renewals(300, submit)
   return (session) => ((node.state.sessions.get(session)?.ttlMs ?? 0) < 5_000 ? soon : later)
 }

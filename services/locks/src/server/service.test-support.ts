@@ -2,9 +2,9 @@
 
 import type { MemoryNetwork } from '@quorate/core'
 import { DevGroup, type DevOptions, type OpenNode } from '@quorate/server'
+import { countPolls } from '@quorate/test-support/count-polls'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite, type Test } from 'uvu'
-import { countPolls } from '../../../../test/support/count-polls.ts'
-import { waitUntil } from '../../../../test/support/wait-until.ts'
 import type { LockReplica, locks } from '../machine/machine.ts'
 import { lockService } from './service.ts'
 

@@ -35,9 +35,9 @@ import {
   init,
   join,
   lookMs,
-  type SetUpResult,
   repeatWhileWaiting,
   responseTimeoutMs,
+  type SetUpResult,
   sayWaiting,
 } from './set-up.ts'
 

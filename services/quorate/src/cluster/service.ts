@@ -1,8 +1,8 @@
 // The part of `quorate serve` that `quorate cluster` relies on.
 
-import { readIfExists } from '@quorate/server/internal/commands'
 import type { ServicePart } from '@quorate/server/internal'
 import { defineStatelessService } from '@quorate/server/internal'
+import { readIfExists } from '@quorate/server/internal/commands'
 import { findClusterId, hostPaths } from './conf.ts'
 import { type FollowerOptions, followRoster } from './follower.ts'
 import type { ManagedHost } from './operations.ts'

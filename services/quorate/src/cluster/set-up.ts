@@ -255,7 +255,7 @@ const findOwn = ({ node, nodes }: Status): NodeReport | undefined => nodes.find(
 async function untilReady(client: ClusterClient, io: Io): Promise<void> {
   let isAnnounced = false
   const say = withoutRepeats(io.problem)
-const sayFromMs = performance.now() + longWaitMs
+  const sayFromMs = performance.now() + longWaitMs
   for (let endMs = performance.now() + progressTimeoutMs; ; ) {
     const status = await client.status().catch((error) => {
       if (error instanceof ServiceError && error.code === 'unavailable') return null
@@ -315,7 +315,7 @@ async function invite(client: ClusterClient, clusterId: string, { signal }: Io):
   if (!hostPattern.test(hostname))
     throw new CliError(1, plain(`The URL of this node has no valid host name (got ${url})`))
   const token = createToken(clusterId, ca)
-const expiresAtMs = Date.now() + tokenTtlMs
+  const expiresAtMs = Date.now() + tokenTtlMs
   await writeInvitation(token, expiresAtMs)
   // The group may be in a round, because this node has just joined.
   await using patient = new ClusterClient({ urls: [client.nodes.current.url], deadlineMs: responseTimeoutMs })

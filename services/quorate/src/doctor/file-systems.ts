@@ -107,7 +107,8 @@ async function measureDisk(folder: string): Promise<Verdict> {
   if (type === tmpfsType)
     return warning(`${folder} is in RAM, so its data does not survive a reboot`, 'Put the storage on a disk')
   const times = (await timeSyncs(folder)).sort((a, b) => a - b)
-  const [medianMs = 0, slowestMs = 0] = [times[times.length >> 1], times.at(-1)]
+  const medianMs = times[times.length >> 1] ?? 0
+  const slowestMs = times.at(-1) ?? 0
   const message = `A sync in ${folder} takes ${medianMs.toFixed(1)} ms (the slowest of ${times.length}: ${slowestMs.toFixed(1)} ms)`
   if (medianMs <= slowSyncMs) return ok(message)
   return warning(

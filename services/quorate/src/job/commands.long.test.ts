@@ -1,9 +1,9 @@
 // Output and exit codes of `quorate job`, with three nodes in this process.
 
 import { text } from 'node:stream/consumers'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
-import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { finish, type Nodes, openTerminal, start, token } from '../program.test-support.ts'
 import { openJobNodes } from './nodes.test-support.ts'
 

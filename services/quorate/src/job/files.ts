@@ -103,7 +103,7 @@ export function importCommand(group: Command, io: Io): void {
     .action(
       async (_, given, { timeZone = new Intl.DateTimeFormat().resolvedOptions().timeZone, ...options }) => {
         const parts = [] as string[]
-const names = new Set<string>()
+        const names = new Set<string>()
         for (const file of await listCrontabs(given, io)) {
           const { system = isSystemCrontab(file), user = ownerOfCrontab(file) } = options
           const crontab = await readInput(file, io)

@@ -1,4 +1,4 @@
-import { waitUntil } from '../../../../test/support/wait-until.ts'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { type Nodes, openNodes, token, urlsOf } from '../program.test-support.ts'
 
 /** Opens nodes that run jobs, and sets the environment variables with which `quorate` reaches them. */

@@ -1,9 +1,9 @@
 // Output and exit codes of `quorate kv`, with three nodes in this process.
 
 import { randomBytes } from 'node:crypto'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
-import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { finish, type Nodes, openNodes, start, urlsOf } from '../program.test-support.ts'
 
 const test = suite<{ nodes: Nodes }>('quorate kv')

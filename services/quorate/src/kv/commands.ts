@@ -2,7 +2,14 @@
 
 import { decodeValue, type KeyChange, type KeyValue, StoreClient } from '@quorate/client'
 import type { Io } from '@quorate/server/internal/command-line'
-import { CliError, type Command, Option, plain, UsageError, wholeNumber } from '@quorate/server/internal/command-line'
+import {
+  CliError,
+  type Command,
+  Option,
+  plain,
+  UsageError,
+  wholeNumber,
+} from '@quorate/server/internal/command-line'
 import { durationUpTo } from '@quorate/server/internal/commands'
 import { addConnectionOptions, withClient } from '../connection.ts'
 import { followCommand } from './follow.ts'

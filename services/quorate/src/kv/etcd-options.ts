@@ -1,7 +1,12 @@
 // The options with which `quorate kv import` reaches an etcd.
 
 import { readFileSync } from 'node:fs'
-import { type AnyCommand, InvalidArgumentError, Option, UsageError } from '@quorate/server/internal/command-line'
+import {
+  type AnyCommand,
+  InvalidArgumentError,
+  Option,
+  UsageError,
+} from '@quorate/server/internal/command-line'
 
 const heading = 'etcd:'
 

@@ -164,7 +164,7 @@ class Source {
 
   async *readKeys(): AsyncGenerator<ImportedKey> {
     let request = { ...selectKeys(this.#options), revision: this.revision }
-let limit = page.firstKeys
+    let limit = page.firstKeys
     for (let hasMore = true; hasMore; ) {
       const { kvs = [], more = false } = await this.#etcd.call('KV/Range', { ...request, limit })
       yield* kvs.map(toImported)

@@ -11,10 +11,10 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { join } from 'node:path'
+import { setEffectiveUser, setGroups } from '@quorate/test-support/switch-user'
 import { suite } from 'uvu'
 import { equal, is, not, throws } from 'uvu/assert'
 import { temporaryFolder } from '../../../../scripts/temporary-folder.ts'
-import { setEffectiveUser, setGroups } from '../../../../test/support/switch-user.ts'
 import { Mirror } from './mirror.ts'
 
 const test = suite('a folder that follows keys')

@@ -39,7 +39,7 @@ export async function sendInParts<Item>(
     return `The key '${plain(key.slice(0, shownLengthMax))}${key.length > shownLengthMax ? '...' : ''}'`
   }
   let keys = [] as Item[]
-let bytes = 0
+  let bytes = 0
   try {
     for await (const item of items) {
       const { key, keyBase64, value, encoding } = contentOf(item)

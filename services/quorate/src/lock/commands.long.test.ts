@@ -5,10 +5,10 @@ import { hostname, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { LockClient, type Session } from '@quorate/client'
+import { Relay } from '@quorate/test-support/relay'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
-import { Relay } from '../../../../test/support/relay.ts'
-import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { finish, type Nodes, openNodes, start, timeouts, urlsOf } from '../program.test-support.ts'
 
 interface Context {

@@ -9,10 +9,10 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { LockClient } from '@quorate/client'
 import { sameSignalMs } from '@quorate/server/internal/command-line'
+import { Relay } from '@quorate/test-support/relay'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
-import { Relay } from '../../../../test/support/relay.ts'
-import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { type Nodes, openNodes, timeouts, urlsOf } from '../program.test-support.ts'
 
 interface Context {

@@ -7,9 +7,9 @@ import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { openOperatorSocket } from '@quorate/server/internal'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
-import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { finish, openNodes, start, token } from '../program.test-support.ts'
 
 const test = suite('quorate backup')

@@ -2,11 +2,11 @@
 // the audits and the metrics must be equal.
 
 import { DevGroup } from '@quorate/server'
+import { fieldsOf, type Parts, type Route, readRoutes, sampleOf } from '@quorate/test-support/openapi'
+import { RawSocket, toOptions } from '@quorate/test-support/raw-socket'
+import { RecordingLog } from '@quorate/test-support/recording-log'
 import { test } from 'uvu'
 import { equal, ok } from 'uvu/assert'
-import { fieldsOf, type Parts, type Route, readRoutes, sampleOf } from '../../../../test/support/openapi.ts'
-import { RawSocket, toOptions } from '../../../../test/support/raw-socket.ts'
-import { RecordingLog } from '../../../../test/support/recording-log.ts'
 import { service } from '../serve.ts'
 import { prefixesOf } from './neighbours.test-support.ts'
 

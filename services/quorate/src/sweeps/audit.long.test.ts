@@ -2,17 +2,11 @@
 // has the same sweep for etcd's API.
 
 import { DevGroup } from '@quorate/server'
+import { formatTarget, type Parts, type Route, readRoutes, sampleOf } from '@quorate/test-support/openapi'
+import { RawSocket } from '@quorate/test-support/raw-socket'
+import { RecordingLog } from '@quorate/test-support/recording-log'
 import { test } from 'uvu'
 import { equal } from 'uvu/assert'
-import {
-  formatTarget,
-  type Parts,
-  type Route,
-  readRoutes,
-  sampleOf,
-} from '../../../../test/support/openapi.ts'
-import { RawSocket } from '../../../../test/support/raw-socket.ts'
-import { RecordingLog } from '../../../../test/support/recording-log.ts'
 import { service } from '../serve.ts'
 import { prefixesOf } from './neighbours.test-support.ts'
 

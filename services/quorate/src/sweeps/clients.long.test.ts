@@ -14,8 +14,8 @@ import {
   type SessionOptions,
   StoreClient,
 } from '@quorate/client'
+import { Faults, isSenseless, largeNumbers, oddNumbers, oddTexts } from '@quorate/test-support/sweep'
 import { suite } from 'uvu'
-import { Faults, isSenseless, largeNumbers, oddNumbers, oddTexts } from '../../../../test/support/sweep.ts'
 import { Clients, Stage } from './stage.test-support.ts'
 
 const test = suite('sweep of the clients')

@@ -6,10 +6,10 @@ import { once } from 'node:events'
 import { type IncomingMessage, request } from 'node:http'
 import { text } from 'node:stream/consumers'
 import { plainJson, typedJson } from '@quorate/client/internal'
+import { type Route, readRoutes, type Schema } from '@quorate/test-support/openapi'
+import { takeSample, unlessSample } from '@quorate/test-support/sample'
 import { suite } from 'uvu'
 import { is, match, ok } from 'uvu/assert'
-import { type Route, readRoutes, type Schema } from '../../../../test/support/openapi.ts'
-import { takeSample, unlessSample } from '../../../../test/support/sample.ts'
 import { token } from '../program.test-support.ts'
 
 const heapMiB = 160

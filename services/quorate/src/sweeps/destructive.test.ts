@@ -3,9 +3,9 @@
 
 import { JobClient, StoreClient } from '@quorate/client'
 import type { AnyCommand, Io } from '@quorate/server/internal/command-line'
+import { takeSample } from '@quorate/test-support/sample'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
-import { takeSample } from '../../../../test/support/sample.ts'
 import { collect } from '../connection.ts'
 import { type Nodes, openNodes, start, timeouts, token } from '../program.test-support.ts'
 import { createQuorate } from '../program.ts'

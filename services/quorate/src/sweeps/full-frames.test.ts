@@ -4,13 +4,13 @@
 import { mock } from 'node:test'
 import { frameLimits } from '@quorate/client/internal'
 import { Dispatcher } from '@quorate/server/internal'
+import { type Route, readRoutes, sampleOf } from '@quorate/test-support/openapi'
+import { isOperation, RawSocket } from '@quorate/test-support/raw-socket'
+import { takeSample } from '@quorate/test-support/sample'
+import { ScarceTurns } from '@quorate/test-support/scarce-turns'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
-import { type Route, readRoutes, sampleOf } from '../../../../test/support/openapi.ts'
-import { isOperation, RawSocket } from '../../../../test/support/raw-socket.ts'
-import { takeSample } from '../../../../test/support/sample.ts'
-import { ScarceTurns } from '../../../../test/support/scarce-turns.ts'
-import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { openNodes, token } from '../program.test-support.ts'
 
 /** The client leaves after this many calls have ended. */

@@ -1,7 +1,5 @@
 // Sends odd texts and numbers to every field of every route in the OpenAPI document.
 
-import { suite } from 'uvu'
-import { ok } from 'uvu/assert'
 import {
   bytesOf,
   type Field,
@@ -10,8 +8,10 @@ import {
   type Route,
   readRoutes,
   sampleOf,
-} from '../../../../test/support/openapi.ts'
-import { Faults, isSenseless, largeNumbers, oddNumbers, oddTexts } from '../../../../test/support/sweep.ts'
+} from '@quorate/test-support/openapi'
+import { Faults, isSenseless, largeNumbers, oddNumbers, oddTexts } from '@quorate/test-support/sweep'
+import { suite } from 'uvu'
+import { ok } from 'uvu/assert'
 import { type HttpResponse, send } from './send.test-support.ts'
 import { Stage } from './stage.test-support.ts'
 

@@ -3,10 +3,10 @@
 import { once } from 'node:events'
 import { createServer, request } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { type Parts, type Route, readRoutes, sampleOf } from '@quorate/test-support/openapi'
+import { takeSample } from '@quorate/test-support/sample'
 import { suite } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
-import { type Parts, type Route, readRoutes, sampleOf } from '../../../../test/support/openapi.ts'
-import { takeSample } from '../../../../test/support/sample.ts'
 import { send } from './send.test-support.ts'
 import { Clients, Stage } from './stage.test-support.ts'
 

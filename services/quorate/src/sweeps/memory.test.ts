@@ -4,10 +4,10 @@ import { combine, Rejection, Table } from '@quorate/core'
 import { jobs } from '@quorate/jobs'
 import { locks } from '@quorate/locks'
 import { store } from '@quorate/store'
+import { takeSample, unlessSample } from '@quorate/test-support/sample'
 import { MachineStage } from '@quorate/testkit'
 import { test } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
-import { takeSample, unlessSample } from '../../../../test/support/sample.ts'
 
 const stateBytesMax = 4 * 1024 * 1024
 const parts = { locks, store, jobs }

@@ -4,7 +4,7 @@
 import { type Identity, JobClient } from '@quorate/client'
 import { Table } from '@quorate/core'
 import { DevGroup } from '@quorate/server'
-import { waitUntil } from '../../../../test/support/wait-until.ts'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { type Nodes, timeouts } from '../program.test-support.ts'
 import { service } from '../serve.ts'
 

@@ -2,10 +2,10 @@
 // and slowly. It also floods the node with frames of HTTP/2 and WebSocket. A well-behaved client must get its responses
 // meanwhile. `npm run bench -- overload` shows how long it waits.
 
+import { type Front, OverloadTest } from '@quorate/test-support/overload/overload'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import { equal, ok } from 'uvu/assert'
-import { type Front, OverloadTest } from '../../../../test/support/overload/overload.ts'
-import { waitUntil } from '../../../../test/support/wait-until.ts'
 
 /** Node.js copies each byte that passes through HTTP/2, so uploads leave more garbage. */
 const growthMbMax = { routes: 200, websocket: 200, gateway: 200, http2: 200, uploads: 250 }

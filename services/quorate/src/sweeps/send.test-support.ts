@@ -3,7 +3,7 @@
 import { once } from 'node:events'
 import { type IncomingMessage, request } from 'node:http'
 import { text } from 'node:stream/consumers'
-import { bytesOf, formatTarget, type Parts, type Route } from '../../../../test/support/openapi.ts'
+import { bytesOf, formatTarget, type Parts, type Route } from '@quorate/test-support/openapi'
 import { token } from '../program.test-support.ts'
 
 /** Writes numbers that JSON lacks as other languages do, or in the way that JSON.parse reads as infinite. */

@@ -5,9 +5,6 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { Readable } from 'node:stream'
 import type { AnyCommand, Argument, Io, Option } from '@quorate/server/internal/command-line'
-import { suite } from 'uvu'
-import { equal, is, ok } from 'uvu/assert'
-import { temporaryFolder } from '../../../../scripts/temporary-folder.ts'
 import {
   Faults,
   isSenseless,
@@ -15,8 +12,11 @@ import {
   largeNumbers,
   oddNumbers,
   oddTexts,
-} from '../../../../test/support/sweep.ts'
-import { waitUntil } from '../../../../test/support/wait-until.ts'
+} from '@quorate/test-support/sweep'
+import { waitUntil } from '@quorate/test-support/wait-until'
+import { suite } from 'uvu'
+import { equal, is, ok } from 'uvu/assert'
+import { temporaryFolder } from '../../../../scripts/temporary-folder.ts'
 import { finish, start, token } from '../program.test-support.ts'
 import { createQuorate } from '../program.ts'
 import { Clients, Stage } from './stage.test-support.ts'

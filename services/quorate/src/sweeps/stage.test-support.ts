@@ -2,9 +2,9 @@
 
 import { subscribe } from 'node:diagnostics_channel'
 import { JobClient, LockClient, StoreClient } from '@quorate/client'
-import { hasNginx, Nginx } from '../../../../test/support/nginx.ts'
-import { observeInputs } from '../../../../test/support/observe-inputs.ts'
-import { waitUntil } from '../../../../test/support/wait-until.ts'
+import { hasNginx, Nginx } from '@quorate/test-support/nginx'
+import { observeInputs } from '@quorate/test-support/observe-inputs'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { type Nodes, openNodes, timeouts, token } from '../program.test-support.ts'
 
 /** Returns all strings and numbers in a value, including the keys of its objects. */

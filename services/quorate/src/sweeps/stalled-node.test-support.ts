@@ -6,9 +6,9 @@ import { type IncomingMessage, request } from 'node:http'
 import { connect as connectHttp2 } from 'node:http2'
 import { connect } from 'node:net'
 import { text } from 'node:stream/consumers'
-import type { EtcdTarget } from '../../../../test/support/overload/etcd-targets.ts'
-import { RawSocket } from '../../../../test/support/raw-socket.ts'
-import { waitUntil } from '../../../../test/support/wait-until.ts'
+import type { EtcdTarget } from '@quorate/test-support/overload/etcd-targets'
+import { RawSocket } from '@quorate/test-support/raw-socket'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import type { Question } from './stalled-process.test-support.ts'
 
 export interface Stalled {

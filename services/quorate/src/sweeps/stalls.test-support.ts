@@ -4,12 +4,12 @@
 // An argument selects cases by their names, as a regular expression.
 
 import { holdMsMax } from '@quorate/client/internal'
+import { readRoutes } from '@quorate/test-support/openapi'
+import { listEtcdTargets, makeTarget } from '@quorate/test-support/overload/etcd-targets'
+import { isOperation } from '@quorate/test-support/raw-socket'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
-import { readRoutes } from '../../../../test/support/openapi.ts'
-import { listEtcdTargets, makeTarget } from '../../../../test/support/overload/etcd-targets.ts'
-import { isOperation } from '../../../../test/support/raw-socket.ts'
-import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { StalledNode } from './stalled-node.test-support.ts'
 
 /** Changes the state, and replaces as much of it as it can. It may return fields for the input of the next calls. */

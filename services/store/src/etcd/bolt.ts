@@ -60,7 +60,7 @@ class TreeWriter {
   *#writeLeaves(bucket: Bucket): Pages<Child[]> {
     const leaves: Child[] = []
     let entries = [] as Entry[]
-let bytes = headerBytes
+    let bytes = headerBytes
     for (const entry of bucket()) {
       if (entry === undefined) {
         yield
@@ -141,11 +141,11 @@ function createPage(id: number, kind: number, count: number, contentBytes: numbe
 function encodeMeta(id: number, pageCount: number): Buffer {
   const page = createPage(id, kinds.meta, 0, 0)
   const magic = 0xed0cdaed
-const version = 2
-const flags = 0
+  const version = 2
+  const flags = 0
   const root = pageCount - 1
-const sequence = 0
-const transaction = id
+  const sequence = 0
+  const transaction = id
   let end = headerBytes
   for (const each of [magic, version, pageBytes, flags]) end = page.writeUInt32LE(each, end)
   for (const each of [root, sequence, ids.freelist, pageCount, transaction])

@@ -5,7 +5,12 @@ import { Rejection } from '@quorate/core'
 import { RpcError, type StreamItem } from '@quorate/server/internal'
 import type { KeyValue, RangeQuery, RangeResult, Version } from '../machine/reads.ts'
 import { type Key, type KeyRange, keyBytes, oneKey, withPrefix } from '../machine/state.ts'
-import { type Comparison, type TransactionStep, only, type TransactionResult } from '../machine/transactions.ts'
+import {
+  type Comparison,
+  only,
+  type TransactionResult,
+  type TransactionStep,
+} from '../machine/transactions.ts'
 import { etcdError, explain } from './errors.ts'
 import {
   type Bytes,

@@ -64,9 +64,9 @@ const stepsPerObject = 8
 export function parseObjects(body: string, objectsMax: number): unknown[] {
   const parts: string[] = []
   let text = ''
-let copied = 0
-let depth = 0
-let objects = 0
+  let copied = 0
+  let depth = 0
+  let objects = 0
   let stepsLeft = stepsPerObject * objectsMax
   for (let at = 0; at < body.length; at++) {
     const character = body[at] as string

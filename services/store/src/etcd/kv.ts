@@ -7,10 +7,10 @@ import type { Settings } from '../machine/settings.ts'
 import { contains, type Key, type KeyRange } from '../machine/state.ts'
 import type {
   Comparison,
-  TransactionStep,
   OperationResult,
   Transaction,
   TransactionResult,
+  TransactionStep,
 } from '../machine/transactions.ts'
 import { etcdError } from './errors.ts'
 import {
@@ -166,7 +166,7 @@ function readStep({
   if (removal) return { type: 'delete', range: toRange(checkKey(removal)), withPrevious: removal.prev_kv }
   if (!put) throw etcdError('keyNotFound')
   const key = toKey(checkKey(put).key)
-const lease = toLease(put.lease)
+  const lease = toLease(put.lease)
   if (put.ignore_value && put.value.length > 0) throw etcdError('valueProvided')
   if (put.ignore_lease && lease !== null) throw etcdError('leaseProvided')
   return {
@@ -247,7 +247,7 @@ function listWrites(branch: readonly RequestOp[], budget: { steps: number }): Wr
   for (const { request_txn: inner } of branch) {
     if (!inner) continue
     const success = listWrites(inner.success, budget)
-const failure = listWrites(inner.failure, budget)
+    const failure = listWrites(inner.failure, budget)
     for (const key of new Set([...success.puts, ...failure.puts])) add(key)
     deletes.push(...success.deletes, ...failure.deletes)
   }

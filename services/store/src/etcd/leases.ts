@@ -77,7 +77,7 @@ export function leaseMethods({ store, header }: Etcd): Methods {
             const known = { header: header(state.revision), ID: `${id}` }
             if (lease === null) return { ...known, TTL: -1 }
             const TTL = Math.floor(lease.remainingMs / 1_000)
-const grantedTTL = Math.ceil(lease.ttlMs / 1_000)
+            const grantedTTL = Math.ceil(lease.ttlMs / 1_000)
             return { ...known, TTL, grantedTTL, keys: lease.keys.map(keyBytes) }
           }),
     },

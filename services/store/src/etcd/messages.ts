@@ -41,7 +41,7 @@ const toBound = (bytes: Bytes): string => encodeKey(toBytes(bytes).subarray(0, k
 /** Without an end, the range is one key. The end `\0` stands for no end. */
 export function toRange({ key, range_end }: RangeFields): KeyRange {
   const from = toBound(key)
-const below = toBound(range_end)
+  const below = toBound(range_end)
   return below === '' ? oneKey(from) : { from, below: below === '\0' ? undefined : below }
 }
 

@@ -51,7 +51,8 @@ export async function serveEtcd(app: Routes, host: StoreHost): Promise<void> {
     const { name: service, methodsArray } = readEtcdProtocol().lookupService(fullName)
     const defined = define(etcd)
     for (const { name, resolvedRequestType, resolvedResponseType } of methodsArray) {
-      const [input, output] = [resolvedRequestType, resolvedResponseType] as [Type, Type]
+      const input = resolvedRequestType as Type
+      const output = resolvedResponseType as Type
       const method = defined[name] as Methods[string]
       const isShort = 'stream' in method || method.role === null || method.waits
       methods.set(`/${fullName}/${name}`, {

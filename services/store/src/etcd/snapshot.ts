@@ -29,7 +29,7 @@ export function* encodeSnapshot(state: StoreState): Generator<Buffer | undefined
   })
   const hash = createHash('sha256')
   let pages = [] as Buffer[]
-let bytes = 0
+  let bytes = 0
   for (const page of file) {
     if (page !== undefined) {
       hash.update(page)

@@ -1,8 +1,8 @@
 // The store has streams in every protocol of the server, so it can show that they share one quota (C6.2).
 
+import { RawSocket } from '@quorate/test-support/raw-socket'
 import { test } from 'uvu'
 import { equal } from 'uvu/assert'
-import { RawSocket } from '../../../../test/support/raw-socket.ts'
 import { openNodes } from '../server/three-nodes.test-support.ts'
 import { GrpcClient } from './client.test-support.ts'
 

@@ -4,8 +4,8 @@ import { type Context, estimateRowBytes } from '@quorate/core'
 import { charge, estimateLeaseBytes, estimatePointerBytes } from './quotas.ts'
 import { keyBytesMax } from './settings.ts'
 import {
-  type KeyWrite,
   type Key,
+  type KeyWrite,
   type Lease,
   leaseKey,
   leaseTimer,
@@ -75,7 +75,7 @@ export class Revision {
     const before = position === undefined ? undefined : changes.get(position)
     const previous = position ?? deleted.get(key) ?? null
     const createRevision = before?.createRevision ?? this.#number
-const version = (before?.version ?? 0) + 1
+    const version = (before?.version ?? 0) + 1
     keys.set(key, this.#record({ key, value: packValue(value), createRevision, version, lease, previous }))
     if (before === undefined) deleted.delete(key)
     moveKey(this.#state, this.#ctx, key, before?.lease ?? null, lease)

@@ -95,7 +95,7 @@ function drop(state: State, position: Position): void {
 export function age(state: State, _: unknown, ctx: Context): void {
   const beforeMs = ctx.timeOfDay - state.settings.keepHistoryMs
   let old = state.compacted
-let young = state.revision + 1
+  let young = state.revision + 1
   while (young - old > 1) {
     const middle = old + Math.floor((young - old) / 2)
     // Revision 1 is the empty store, and has no change.

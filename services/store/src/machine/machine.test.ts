@@ -10,7 +10,7 @@ import { readHistory } from './reads.ts'
 import { defaultSettings, type Settings } from './settings.ts'
 import type { PutInput } from './single-keys.ts'
 import { type Caller, initialState, oneKey, withPrefix } from './state.ts'
-import { type Comparison, type TransactionStep, only } from './transactions.ts'
+import { type Comparison, only, type TransactionStep } from './transactions.ts'
 
 const test = suite('the machine of the store')
 

@@ -8,7 +8,7 @@ import { store } from './machine.ts'
 import { estimateLeaseBytes } from './quotas.ts'
 import { type KeyValue, type Pausable, type RangeQuery, ReadBudget, readRange } from './reads.ts'
 import { contains, type KeyRange, oneKey, positionAt, type StoreState, withPrefix } from './state.ts'
-import { type TransactionStep, type OperationResult, readResult, type Transaction } from './transactions.ts'
+import { type OperationResult, readResult, type Transaction, type TransactionStep } from './transactions.ts'
 
 const test = suite('the store against a naive model')
 

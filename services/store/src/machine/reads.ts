@@ -3,10 +3,10 @@
 
 import { sizeOfChange } from './changes.ts'
 import {
-  type KeyWrite,
   contains,
   type Key,
   type KeyRange,
+  type KeyWrite,
   type Position,
   positionAt,
   reject,

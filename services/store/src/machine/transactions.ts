@@ -23,10 +23,10 @@ import {
 import { touchedBytesMax } from './settings.ts'
 import {
   type Caller,
-  type KeyWrite,
   isOneKey,
   type Key,
   type KeyRange,
+  type KeyWrite,
   oneKey,
   positionAt,
   reject,
@@ -262,7 +262,7 @@ export function* readResult(
   const budget = new ReadBudget(state, responseBytesMax)
   // The response to a plain put or deletion needs no history.
   let changed = 0
-let oldest = Number.POSITIVE_INFINITY
+  let oldest = Number.POSITIVE_INFINITY
   const revision = (): number => (changed === 0 ? base : base + 1)
   function* readChanged(count: number, withPrevious = false): Iterable<KeyValue> {
     const from = positionAt(base + 1, changed)

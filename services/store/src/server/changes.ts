@@ -94,7 +94,7 @@ function checkAfter(state: StoreState, after: number | undefined): void {
 function readPart(state: StoreState, selection: KeySelection): { puts: KeyChange[]; next: Key | null } {
   const puts: KeyChange[] = []
   let bytes = 0
-let steps = 0
+  let steps = 0
   for (const found of scanKeys(state, selection)) {
     steps += 1
     if (found === undefined) continue

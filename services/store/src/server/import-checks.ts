@@ -16,9 +16,9 @@ import {
 import type { Pausable } from '../machine/reads.ts'
 import {
   type Caller,
-  type KeyWrite,
   contains,
   type KeyRange,
+  type KeyWrite,
   leaseKey,
   type Position,
   reject,

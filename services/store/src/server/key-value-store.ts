@@ -191,8 +191,8 @@ function check(
 ): { isChange: boolean; isLarge: boolean } {
   const scope = identity.prefixes === null ? null : new KeyScope(identity)
   let isChange = false
-let isLarge = false
-let keys = 0
+  let isLarge = false
+  let keys = 0
   let keptBytes = 0
   for (const { comparisons, success, failure } of nested(transaction))
     for (const each of [...comparisons, ...success, ...failure]) {

@@ -1,7 +1,7 @@
 // Three nodes of the store in this process, and a client that visits them.
 
 import { DevGroup, type DevOptions } from '@quorate/server'
-import { Visitor } from '../../../../test/support/store-visitor.ts'
+import { Visitor } from '@quorate/test-support/store-visitor'
 import type { store } from '../machine/machine.ts'
 import { storeService } from './service.ts'
 

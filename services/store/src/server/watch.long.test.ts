@@ -1,10 +1,10 @@
 // Watchers receive every change, however slow they are and whatever their replica has missed.
 
 import type { KeyChange } from '@quorate/client'
+import { asJson, type WatchedChange } from '@quorate/test-support/store-visitor'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
-import { asJson, type WatchedChange } from '../../../../test/support/store-visitor.ts'
-import { waitUntil } from '../../../../test/support/wait-until.ts'
 import type { StoreReplica } from '../machine/machine.ts'
 import { type Context, openNodes } from './three-nodes.test-support.ts'
 import { Watches } from './watches.ts'

@@ -9,10 +9,10 @@ import { sizeOfChange } from '../machine/changes.ts'
 import type { store } from '../machine/machine.ts'
 import { type KeyValue, readPrevious, toVersion, type Version } from '../machine/reads.ts'
 import {
-  type KeyWrite,
   contains,
   type Key,
   type KeyRange,
+  type KeyWrite,
   type Position,
   positionAt,
   revisionAt,

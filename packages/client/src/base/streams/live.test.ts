@@ -1,10 +1,10 @@
 // Tests of live values that need no node. services/quorate/simulation/watch-scenarios.ts tests the rest.
 
 import { createServer } from 'node:http'
+import { collectGarbage } from '@quorate/test-support/collect-garbage'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
 import { equal, is } from 'uvu/assert'
-import { collectGarbage } from '../../../../../test/support/collect-garbage.ts'
-import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { connect } from '../../connect.ts'
 import type { ServiceTypes } from '../calls.ts'
 import { listen } from '../stand-in.test-support.ts'

@@ -152,8 +152,8 @@ function* buildObject(object: Record<string, unknown>, count: number, takes: Tak
 
 function* buildTable(): Builder {
   const count = asInteger(yield 'plain')
-const low = asInteger(yield 'plain')
-const high = asInteger(yield 'plain')
+  const low = asInteger(yield 'plain')
+  const high = asInteger(yield 'plain')
   if (count < 0) malformed('a count is below 0')
   const tree = new TableTree(undefined, new EntryHash(low, high), asInteger(yield 'plain'))
   for (let left = count; left > 0; left--)

@@ -218,7 +218,7 @@ export class Reader {
 
   #shortAscii(start: number): string | undefined {
     const bytes = this.#bytes
-const length = this.#position - start
+    const length = this.#position - start
     let hash = 0
     for (let at = 0; at < length; at++) {
       const code = bytes[start + at] as number

@@ -74,9 +74,9 @@ function ofObject(value: object): number {
   const known = remembered.get(value)
   if (known !== undefined) return known
   const lowBefore = low
-const highBefore = high
-const visitedBefore = visited
-const changeableBefore = changeable
+  const highBefore = high
+  const visitedBefore = visited
+  const changeableBefore = changeable
   addObject(value)
   const fingerprint = finished()
   low = lowBefore

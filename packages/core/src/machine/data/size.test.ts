@@ -1,7 +1,7 @@
+import { collectGarbage } from '@quorate/test-support/collect-garbage'
+import { takeSample } from '@quorate/test-support/sample'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { collectGarbage } from '../../../../../test/support/collect-garbage.ts'
-import { takeSample } from '../../../../../test/support/sample.ts'
 import { frozenCopy } from './frozen-copy.ts'
 import { estimateBytes, estimateGrowth } from './size.ts'
 

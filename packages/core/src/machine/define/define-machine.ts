@@ -420,7 +420,7 @@ function checkFunctions(
 ): MachineFunctions {
   const { name, initial, reducers, onMembership, migrate } = definition
   const timers = definition.timers ?? {}
-const effects = definition.effects ?? {}
+  const effects = definition.effects ?? {}
   if (typeof initial !== 'function')
     badOption(`machine '${name}' needs initial(), which returns the first state`)
   if (typeof reducers !== 'object' || reducers === null)

@@ -223,7 +223,7 @@ export class History<State> {
 
   #show({ index, timeMs, timeOfDayMs, state, version, calls, events }: LoggedEntry): HistoryEntry<State> {
     const log = this.#log
-const view = this.#view
+    const view = this.#view
     const { part } = view
     return {
       index,
@@ -294,7 +294,7 @@ export class HistoryLog {
   /** Returns the place in `entries` of the first entry after an index; their length if there is none. */
   placeAfter(index: Index): number {
     let low = 0
-let high = this.entries.length
+    let high = this.entries.length
     while (low < high) {
       const middle = (low + high) >>> 1
       if ((this.entries[middle] as LoggedEntry).index <= index) low = middle + 1
@@ -357,7 +357,7 @@ let high = this.entries.length
           if (response === notCalled || (isReserved(fullName) && fullName !== settingsCommand)) return []
           const end = this.#hasParts ? fullName.indexOf('/') : -1
           const part = end < 0 ? null : fullName.slice(0, end)
-const name = fullName.slice(end + 1)
+          const name = fullName.slice(end + 1)
           const outcome = outcomeOf(response, errors[place])
           return [
             {

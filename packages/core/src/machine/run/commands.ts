@@ -125,7 +125,8 @@ export class CommandBatch implements CommandSource {
   }
 
   encoded(): Uint8Array {
-    const [from, to] = [this.#starts[this.#first], this.#starts[this.#first + this.count]] as [number, number]
+    const from = this.#starts[this.#first] as number
+    const to = this.#starts[this.#first + this.count] as number
     return this.#bytes.subarray(from - lengthBytes, to - lengthBytes)
   }
 }

@@ -377,12 +377,12 @@ export class EntryContext implements Context {
   mark(): () => void {
     const { events } = this
     const timers = this.timers.journal
-const effects = this.effects.journal
-const metadata = this.metadata.journal
+    const effects = this.effects.journal
+    const metadata = this.metadata.journal
     const metadataThen = metadata.changeCount
     const timersThen = timers.changeCount
-const effectsThen = effects.changeCount
-const eventsThen = events.length
+    const effectsThen = effects.changeCount
+    const eventsThen = events.length
     return () => {
       timers.rollback(timersThen)
       effects.rollback(effectsThen)

@@ -35,8 +35,8 @@ export class RandomStream {
     const digits = [this.#bits(), this.#bits(), this.#bits(), this.#bits()].map(hex).join('')
     const variant = '89ab'[this.#bits() >>> 30]
     const first = digits.slice(0, 8)
-const second = digits.slice(8, 12)
-const third = digits.slice(13, 16)
+    const second = digits.slice(8, 12)
+    const third = digits.slice(13, 16)
     return `${first}-${second}-8${third}-${variant}${digits.slice(17, 20)}-${digits.slice(20)}`
   }
 

@@ -207,7 +207,7 @@ function saveSession(
   const placesOf = (kind: symbol) =>
     responses.flatMap((response, place) => (response === kind ? [place] : []))
   const failures = placesOf(failedResponse)
-const uncalled = placesOf(notCalled)
+  const uncalled = placesOf(notCalled)
   const saved = [
     nodeid,
     pid,

@@ -1,9 +1,9 @@
 // Applies random logs to a replicated state, to a copy that pauses and is sometimes restored, and to a naive
 // model. All three must agree after each entry. A failure names its seed, and QUORATE_SEED=N repeats only that run.
 
+import { isSample } from '@quorate/test-support/sample'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { isSample } from '../../../../../test/support/sample.ts'
 import { digestOf } from '../../digest.ts'
 import { Rejection } from '../../errors.ts'
 import type { EntryBody } from '../../model/entry.ts'

@@ -263,7 +263,7 @@ export class ReplicatedState<State = unknown> {
 
   #applyMigrated(migration: Migration, index: Index, body: EntryBody, own: Incarnation): Applied {
     const group = this.#group
-const application = this.#application
+    const application = this.#application
     this.#group = migration.group
     this.#application = migration.application
     try {

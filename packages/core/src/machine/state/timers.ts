@@ -270,7 +270,7 @@ export class Timers {
 
   #change(key: string, timer: Timer | undefined): void {
     const before = this.#byKey.get(key)
-const scheduled = this.scheduled
+    const scheduled = this.scheduled
     this.journal.note(() => {
       this.#set(key, before)
       this.scheduled = scheduled

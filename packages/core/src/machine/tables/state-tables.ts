@@ -160,7 +160,7 @@ function copyOfState(given: unknown, what: string): unknown {
 function checkTables(path: string, state: unknown, before: unknown): void {
   if (state === before) return
   const values = propertiesOf(state)
-const valuesBefore = propertiesOf(before)
+  const valuesBefore = propertiesOf(before)
   for (const [name, value] of Object.entries(values))
     if (value instanceof Table && value !== valuesBefore[name])
       badOption(

@@ -73,7 +73,7 @@ export class TableIndexes {
   move({ key, from, to }: IndexMove): void {
     for (const [at, { tree }] of this.#all.entries()) {
       const before = from?.[at] ?? none
-const after = to?.[at] ?? none
+      const after = to?.[at] ?? none
       if (isEqual(before, after)) continue
       for (const by of before) if (tree.delete({ by, key })) this.bytes -= bytesOfItem(by, key)
       for (const by of after) if (tree.set({ by, key }, undefined)) this.bytes += bytesOfItem(by, key)
@@ -118,7 +118,7 @@ export function emptyIndexes(functions: IndexFunctions): TableIndexes {
 export function compareItems(a: IndexItem, b: IndexItem): number {
   if (a.by === b.by) return a.key < b.key ? -1 : a.key > b.key ? 1 : 0
   const typeA = typeof a.by
-const typeB = typeof b.by
+  const typeB = typeof b.by
   return (typeA === typeB ? a.by < b.by : typeA < typeB) ? -1 : 1
 }
 

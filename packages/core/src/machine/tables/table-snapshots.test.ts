@@ -1,8 +1,8 @@
 // Tables in snapshots and digests: their bytes, their chunks, and how long old values stay in memory.
 
+import { collectGarbage } from '@quorate/test-support/collect-garbage'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { collectGarbage } from '../../../../../test/support/collect-garbage.ts'
 import { ChunkDecoder } from '../data/chunk-decoder.ts'
 import { ChunkEncoder } from '../data/chunk-encoder.ts'
 import { decode } from '../data/decode.ts'

@@ -134,8 +134,8 @@ export class TableTree {
 
   clear(log: ChangeLog): void {
     const tree = this.#tree
-const indexes = this.#indexes
-const restore = this.#restorer()
+    const indexes = this.#indexes
+    const restore = this.#restorer()
     log.note(() => {
       this.#tree = tree
       this.#indexes = indexes
@@ -232,7 +232,7 @@ const restore = this.#restorer()
   /** Returns whether both trees have this key, with equal values. */
   hasEqual(other: TableTree, key: string): boolean {
     const own = this.#tree.get(key)
-const others = other.#tree.get(key)
+    const others = other.#tree.get(key)
     return own !== undefined && others !== undefined && (own === others || isEqual(own, others))
   }
 

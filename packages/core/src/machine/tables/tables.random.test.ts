@@ -6,9 +6,9 @@
 // Readers and the follower's history keep earlier states. The test also checks that later entries do not change these
 // states. A failure names its seed, and QUORATE_SEED=N repeats only that run.
 
+import { isSample } from '@quorate/test-support/sample'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { isSample } from '../../../../../test/support/sample.ts'
 import { Rejection } from '../../errors.ts'
 import type { EntryBody } from '../../model/entry.ts'
 import { choiceFrom } from '../../seeded-random.test-support.ts'

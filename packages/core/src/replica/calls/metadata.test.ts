@@ -1,6 +1,6 @@
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { MemoryDisk } from '../../in-process/memory-storage.ts'
 import { failureOf, onCluster, onOneNode } from '../cluster.test-support.ts'
 

@@ -2,9 +2,9 @@
 
 import { getEventListeners } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import type { QuorateError } from '../../errors.ts'
 import { MemoryNetwork } from '../../in-process/memory-network.ts'
 import { CommandBatch, encodeCommand } from '../../machine/run/commands.ts'

@@ -2,9 +2,9 @@
 
 import { mock } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { assertNoticed } from '../../../seeded-faults/assert-noticed.ts'
 import { importFaulty } from '../../../seeded-faults/faulty-copy.ts'
 import { MemoryNetwork } from '../../in-process/memory-network.ts'

@@ -1,9 +1,9 @@
 // A replica whose state differs from the majority's starts over. If that does not help, it stops.
 
 import { once } from 'node:events'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { MemoryNetwork } from '../../in-process/memory-network.ts'
 import { MemoryDisk } from '../../in-process/memory-storage.ts'
 import { defineMachine } from '../../machine/define/define-machine.ts'

@@ -1,6 +1,6 @@
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { Inbox } from './inbox.ts'
 
 /** Returns the inbox of a loop that needs three more slices. */

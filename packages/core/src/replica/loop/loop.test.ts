@@ -2,9 +2,9 @@
 // group must still confirm commands and lose none, and no replica may stop or archive its state.
 
 import { setImmediate as turn } from 'node:timers/promises'
+import { isSample } from '@quorate/test-support/sample'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { isSample } from '../../../../../test/support/sample.ts'
 import { MemoryNetwork } from '../../in-process/memory-network.ts'
 import { type Incarnation, type Member, sameMember } from '../../model/identity.ts'
 import type { Channel, Transport, TransportEvent } from '../../ports/transport.ts'

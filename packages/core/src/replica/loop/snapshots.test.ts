@@ -1,11 +1,11 @@
 // Snapshots that keep the log on a replica's disk short, and snapshots for joiners and backups.
 
+import { collectGarbage } from '@quorate/test-support/collect-garbage'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { original } from 'immer'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { equal, is } from 'uvu/assert'
-import { collectGarbage } from '../../../../../test/support/collect-garbage.ts'
-import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { MemoryNetwork } from '../../in-process/memory-network.ts'
 import { MemoryDisk } from '../../in-process/memory-storage.ts'
 import { defineMachine } from '../../machine/define/define-machine.ts'

@@ -1,8 +1,8 @@
 // `replica.force`: the remaining members continue, and members that return with the old log give it up.
 
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { MemoryDisk } from '../../in-process/memory-storage.ts'
 import { type Cluster, type CounterReplica, onCluster, onOneNode } from '../cluster.test-support.ts'
 import type { ReplicaStatus } from '../reports/status.ts'

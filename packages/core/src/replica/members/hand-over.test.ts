@@ -1,6 +1,6 @@
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import { equal, is } from 'uvu/assert'
-import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { MemoryDisk } from '../../in-process/memory-storage.ts'
 import { type Cluster, type CounterReplica, onCluster } from '../cluster.test-support.ts'
 

@@ -2,9 +2,9 @@
 
 import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { MemoryNetwork } from '../../in-process/memory-network.ts'
 import type { Incarnation } from '../../model/identity.ts'
 import type { Clock } from '../../ports/clock.ts'

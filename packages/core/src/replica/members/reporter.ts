@@ -44,7 +44,7 @@ export class Reporter {
     const { clock, present, known, submit } = this.#options
     if (this.#ended) return
     const report = present()
-const last = this.#inFlight ?? known()
+    const last = this.#inFlight ?? known()
     if (
       report.failureDetectionMs === last.failureDetectionMs &&
       report.isStopping === last.isStopping &&

@@ -1,9 +1,9 @@
 // Rolling upgrades: a group whose members run two versions of a program.
 
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { z } from 'zod'
-import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { QuorateError } from '../../errors.ts'
 import { MemoryNetwork } from '../../in-process/memory-network.ts'
 import { MemoryDisk } from '../../in-process/memory-storage.ts'

@@ -1,8 +1,8 @@
 // `replica.changeVoters`. The rules of the protocol have their tests in protocol/round/change.test.ts.
 
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { MemoryDisk } from '../../in-process/memory-storage.ts'
 import type { Storage } from '../../ports/storage.ts'
 import { type Cluster, type CounterReplica, failureOf, onCluster } from '../cluster.test-support.ts'

@@ -1,8 +1,8 @@
 // Openings that fail or are cancelled must leave nothing open.
 
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { MemoryNetwork } from '../../in-process/memory-network.ts'
 import { MemoryDisk } from '../../in-process/memory-storage.ts'
 import { defineMachine } from '../../machine/define/define-machine.ts'

@@ -1,8 +1,8 @@
 // openReplica refuses invalid options, and the error says what to change.
 
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { QuorateError } from '../../errors.ts'
 import { MemoryNetwork } from '../../in-process/memory-network.ts'
 import { MemoryDisk } from '../../in-process/memory-storage.ts'

@@ -1,8 +1,8 @@
 // `replica.tune`: when changed limits and timeouts take effect, and which changes are refused.
 
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { QuorateError } from '../../errors.ts'
 import { MemoryNetwork } from '../../in-process/memory-network.ts'
 import { defineMachine } from '../../machine/define/define-machine.ts'

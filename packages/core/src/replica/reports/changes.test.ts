@@ -1,8 +1,8 @@
 // `replica.changes`: which changes of a table it reports, and when.
 
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { MemoryNetwork } from '../../in-process/memory-network.ts'
 import { defineMachine } from '../../machine/define/define-machine.ts'
 import { Table, type TableChange } from '../../machine/tables/table.ts'

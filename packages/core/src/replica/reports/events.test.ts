@@ -1,9 +1,9 @@
 // Events, subscriptions, events of the machine, and diagnostics channels.
 
 import { channel } from 'node:diagnostics_channel'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import type { Obstacle } from '../../protocol/output.ts'
 import { type CounterReplica, failureOf, onCluster, onOneNode } from '../cluster.test-support.ts'
 import { describeObstacle } from './describe.ts'

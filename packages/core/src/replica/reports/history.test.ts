@@ -1,10 +1,10 @@
 // `replica.history`: where it begins after a restart, a snapshot or a forced log, and how readers follow it.
 
 import { setImmediate as turn } from 'node:timers/promises'
+import { collectGarbage } from '@quorate/test-support/collect-garbage'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import { equal, is, ok, throws } from 'uvu/assert'
-import { collectGarbage } from '../../../../../test/support/collect-garbage.ts'
-import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { MemoryDisk } from '../../in-process/memory-storage.ts'
 import type { HistoryBatch, HistoryRecord } from '../../machine/history/history.ts'
 import { type CounterReplica, onCluster, onOneNode } from '../cluster.test-support.ts'

@@ -144,7 +144,7 @@ export function upTo(stored: Stored, index: Index): Stored {
   if (index < oldest) badOption(`index ${index} is too old: the oldest state available is ${oldest}`)
   if (index > newest) badOption(`index ${index} is beyond the log: its last entry is ${newest}`)
   const certain = Math.min(record.certain, index)
-const commit = Math.min(record.commit, index)
+  const commit = Math.min(record.commit, index)
   const digest = (record.digest?.index ?? 0) <= index ? record.digest : null
   return {
     ...stored,

@@ -538,7 +538,7 @@ const Fold = ({
 
 function MoreFields({ draft }: { readonly draft: Draft }): JSX.Element {
   const tags = useLabels('tag')
-const users = useLabels('user')
+  const users = useLabels('user')
   const isCommand = draft.work === 'command'
   return (
     <>

@@ -29,7 +29,7 @@ export function splitOutput(output: string, search: string): Piece[] {
   const matches = findMatches(parts.map(({ content }) => content).join(''), search)
   const pieces: Piece[] = []
   let position = 0
-let next = 0
+  let next = 0
   for (const { content, fg, bg, decorations } of parts)
     for (let rest = content; rest !== ''; ) {
       const [start, end] = matches[next] ?? [Number.POSITIVE_INFINITY, 0]

@@ -21,9 +21,9 @@ export function NodeGraph({ status: { nodes, leader, quorum } }: { readonly stat
     placed.slice(place + 1).map((b) => ({ a, b, link: linkOf(a, b) })),
   )
   const xs = placed.map(({ x }) => x)
-const ys = placed.map(({ y }) => y)
+  const ys = placed.map(({ y }) => y)
   const left = Math.min(...xs) - margin
-const top = Math.min(...ys) - margin
+  const top = Math.min(...ys) - margin
   const box = [left, top, Math.max(...xs) + margin - left, Math.max(...ys) + margin - top]
   return (
     <svg class="drawing" viewBox={box.join(' ')} role="img" aria-label={describe(links)}>

@@ -165,7 +165,7 @@ function describeField({ kind, isRequired, schema }: InputField): string {
   const { type, format, minimum = Number.NEGATIVE_INFINITY, maximum = Number.POSITIVE_INFINITY } = schema
   // zod states the limits of all safe integers, too.
   const hasLow = minimum > Number.MIN_SAFE_INTEGER
-const hasHigh = maximum < Number.MAX_SAFE_INTEGER
+  const hasHigh = maximum < Number.MAX_SAFE_INTEGER
   return [
     kind === 'json' ? `${typeof type === 'string' ? `${type} as ` : ''}JSON` : (format ?? type),
     hasLow && (hasHigh ? `${number(minimum)} to ${number(maximum)}` : `at least ${number(minimum)}`),

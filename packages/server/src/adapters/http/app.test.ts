@@ -3,10 +3,10 @@
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { text } from 'node:stream/consumers'
+import { countPolls } from '@quorate/test-support/count-polls'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
-import { countPolls } from '../../../../../test/support/count-polls.ts'
-import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { type CounterGroup, openCounters, patientLimits } from '../../counter.test-support.ts'
 
 interface Context {

@@ -229,7 +229,7 @@ function closeConnectionsAtEnd(
 ): void {
   const { server } = app
   let isEnding = false
-let hasLingered = false
+  let hasLingered = false
   /** Connections without any request. Node.js does not count them as idle. */
   const unused = new Set<Socket>()
   server.on('connection', (socket: Socket) => {

@@ -78,7 +78,7 @@ export function boundClients(
   app.decorateReply('sendRepeatable', async function (this: FastifyReply, make) {
     const { raw, headers } = this.request
     const connection = connections.get(raw.socket)
-const client = findClient(this.request)
+    const client = findClient(this.request)
     const build = async (): Promise<string | Buffer> => {
       const made = await scheduler.call(client, 'handle', make)
       if (typeof made === 'string' || Buffer.isBuffer(made)) return made

@@ -2,7 +2,13 @@
 // calls and the client reads its responses.
 
 import type { IncomingMessage } from 'node:http'
-import { formatMessage, frameLimits, messageSeparator, parseMessage, TransientMap } from '@quorate/client/internal'
+import {
+  formatMessage,
+  frameLimits,
+  messageSeparator,
+  parseMessage,
+  TransientMap,
+} from '@quorate/client/internal'
 import type { WebSocket } from 'ws'
 import type { Admitted } from '../../access/admission.ts'
 import type { Target } from '../../dispatch/services.ts'

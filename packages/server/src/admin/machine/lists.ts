@@ -80,7 +80,7 @@ function listPending<Pending extends { readonly key: string; readonly bytes: num
 ): MachineList<Item> {
   const items: Item[] = []
   let examined = 0
-let decodedBytes = 0
+  let decodedBytes = 0
   for (const pending of all) {
     if (++examined > examinedMax) return { items, isCut: true }
     if (!pending.key.includes(search)) continue

@@ -2,9 +2,9 @@
 
 import type { EffectInfo, MachineList, TableRow, TimerInfo } from '@quorate/client'
 import { combine, defineMachine, type EffectOutcome, Table } from '@quorate/core'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import { equal, is } from 'uvu/assert'
-import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { DevGroup } from '../../node/dev-group.ts'
 import { defineService } from '../../service/define-service.ts'
 

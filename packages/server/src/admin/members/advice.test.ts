@@ -2,9 +2,9 @@
 // group must become healthy, and keep its data unless the message has warned of a loss.
 
 import type { ForceOrder, QuorumPolicy } from '@quorate/core'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
 import { equal, is, match, not, ok, unreachable } from 'uvu/assert'
-import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { RequestError } from '../../errors.ts'
 import type { NewEvent } from '../../service/reports.ts'
 import { describeFinding, explainOutage } from '../status/operator-messages.ts'

@@ -2,10 +2,10 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { MemoryDisk, MemoryNetwork } from '@quorate/core'
+import { createNodeMaps, reloadMap } from '@quorate/test-support/node-maps'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
-import { createNodeMaps, reloadMap } from '../../../../../test/support/node-maps.ts'
-import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { counter } from '../../counter.test-support.ts'
 import { type OpenNode, openNode } from '../../node/node.ts'
 import { defineService } from '../../service/define-service.ts'

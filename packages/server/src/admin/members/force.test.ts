@@ -1,9 +1,9 @@
 // Messages for operators, and orders that force a group to continue without lost nodes.
 
 import { defineMachine, type ForceOrder, MemoryNetwork, openReplica, type Replica } from '@quorate/core'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
-import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import type { RequestError } from '../../errors.ts'
 import { logQuorum } from '../status/operator-messages.ts'
 import { force } from './force.ts'

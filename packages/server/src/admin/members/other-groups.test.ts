@@ -1,7 +1,7 @@
 import { defineMachine, MemoryNetwork } from '@quorate/core'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
 import { equal, is } from 'uvu/assert'
-import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { defineService, openNode } from '../../index.ts'
 
 const service = defineService({

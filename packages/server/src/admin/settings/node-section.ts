@@ -85,7 +85,7 @@ export class NodeSection implements Section {
     const whole = this.#values.read()[property]
     const found = entry === undefined ? whole : new Map(Object.entries(whole as Values)).get(entry)
     const key = map.prefix + name
-const value = (found ?? null) as SettingValue | null
+    const value = (found ?? null) as SettingValue | null
     const isSet = map.get(key) !== undefined && !this.problems.some((problem) => problem.key === key)
     const source = isSet || value !== initial ? 'map' : 'default'
     const node = replica.status.self.nodeid
@@ -110,11 +110,11 @@ const value = (found ?? null) as SettingValue | null
 
   #recordChanges(): void {
     const old = this.#recorded
-const values = this.#listValues()
+    const values = this.#listValues()
     this.#recorded = values
     for (const name of new Set([...old.keys(), ...values.keys()])) {
       const before = old.get(name) ?? null
-const value = values.get(name) ?? null
+      const value = values.get(name) ?? null
       if (value !== before) recordChange(this.#host, { name, scope: 'node', value }, before)
     }
   }

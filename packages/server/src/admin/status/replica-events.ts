@@ -45,7 +45,7 @@ export function recordReplica(
   // A node hands over while it closes, so these events must outlive the others.
   followHandOvers(replica, record)
   const describeView = followViews(replica)
-const describeVoters = followVoters()
+  const describeVoters = followVoters()
   const ends = [
     replica.on('view', (view) => {
       for (const event of describeView(view)) record(event)

@@ -2,9 +2,9 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { MemoryNetwork } from '@quorate/core'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
-import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { Reports, unheard } from './reports.ts'
 
 interface Context {

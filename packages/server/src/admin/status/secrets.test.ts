@@ -2,9 +2,9 @@
 
 import { MemoryMap } from '@quorate/cmap-config'
 import { defineMachine } from '@quorate/core'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
 import { match, not } from 'uvu/assert'
-import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { DevGroup } from '../../node/dev-group.ts'
 import { defineService } from '../../service/define-service.ts'
 

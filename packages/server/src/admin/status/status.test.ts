@@ -4,9 +4,9 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { NodeReport, Problem, Sample, Status } from '@quorate/client'
 import { MemoryDisk } from '@quorate/core'
 import type { Storage } from '@quorate/core/ports'
+import { waitForValue, waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
-import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { type CounterGroup, type counter, openCounters } from '../../counter.test-support.ts'
 import type { OpenNode } from '../../node/node.ts'
 
@@ -26,14 +26,6 @@ type Node = Pick<OpenNode<typeof counter>, 'app'>
 const statusOf = async ({ app }: Node): Promise<Status> =>
   (await app.inject('/queries/admin/status')).json().result
 
-/** Waits until a node's status fulfils a condition, and returns it. */
-async function untilStatus(node: Node, condition: (status: Status) => boolean): Promise<Status> {
-  return waitUntil(async () => {
-    const status = await statusOf(node)
-    return condition(status) && status
-  }, `${condition}`)
-}
-
 const isFine = ({ standing }: Status): boolean => standing.ok
 const hasStates =
   (...states: string[]) =>
@@ -46,7 +38,7 @@ const hasProblem =
 
 test('each node describes all nodes', async ({ group }) => {
   for (const { app, service } of group.nodes) {
-    const status = await untilStatus({ app }, isFine)
+    const status = await waitForValue(() => statusOf({ app }), isFine)
     equal([status.node, status.group, status.services], [service.nodeid, 'dev', ['counter']])
     equal([status.quorum, status.voters.nodeids, status.ring?.nodeids], [true, [1, 2, 3], [1, 2, 3]])
     for (const { node, url, reaches, state, role } of status.nodes)
@@ -56,32 +48,38 @@ test('each node describes all nodes', async ({ group }) => {
 
 test('both sides of a partition say what is wrong, until the network is back', async ({ group }) => {
   group.network.partition([[1, 2], [3]])
-  const majority = await untilStatus(group.node(1), hasStates('ready', 'ready', 'silent'))
+  const majority = await waitForValue(() => statusOf(group.node(1)), hasStates('ready', 'ready', 'silent'))
   equal([majority.quorum, majority.standing.code], [true, 'silent'])
   match(majority.standing.message, /^Node 3 has not reported for \d+ s\. Start the node/)
-  const minority = await untilStatus(group.node(3), hasStates('silent', 'silent', 'no-quorum'))
+  const minority = await waitForValue(
+    () => statusOf(group.node(3)),
+    hasStates('silent', 'silent', 'no-quorum'),
+  )
   equal([minority.quorum, minority.standing.ok], [false, false])
   match(minority.standing.message, 'nodes 1, 2 are missing')
   equal(minority.ring?.nodeids, [3])
   group.network.heal()
-  for (const node of group.nodes) await untilStatus(node, isFine)
+  for (const node of group.nodes) await waitForValue(() => statusOf(node), isFine)
 })
 
 test('a node is reported as silent while its service is down', async ({ group }) => {
   await group.crash(3)
-  const { standing } = await untilStatus(group.node(1), hasProblem('silent'))
+  const { standing } = await waitForValue(() => statusOf(group.node(1)), hasProblem('silent'))
   match(standing.message, 'Corosync runs there, so start or restart the service')
   await group.restart(3)
-  await untilStatus(group.node(1), isFine)
+  await waitForValue(() => statusOf(group.node(1)), isFine)
 })
 
 test('a node whose daemon has died says so, and reports again when the daemon is back', async ({ group }) => {
   group.network.crashNode(3)
-  const { standing, ring } = await untilStatus(group.node(3), ({ quorum }) => !quorum)
+  const { standing, ring } = await waitForValue(
+    () => statusOf(group.node(3)),
+    ({ quorum }) => !quorum,
+  )
   equal([standing.code, ring], ['corosync-down', null])
-  await untilStatus(group.node(1), hasProblem('silent'))
+  await waitForValue(() => statusOf(group.node(1)), hasProblem('silent'))
   group.network.restartNode(3)
-  for (const node of group.nodes) await untilStatus(node, isFine)
+  for (const node of group.nodes) await waitForValue(() => statusOf(node), isFine)
 })
 
 test('the load of each second is kept, and the status shows the load of the last second', async ({
@@ -93,7 +91,10 @@ test('the load of each second is kept, and the status shows the load of the last
     while (!isOver) await app.inject({ method: 'POST', url: '/value', payload: { by: 0 } })
   })()
   const isBusy = ({ commitsPerSecond }: NodeReport): boolean => commitsPerSecond > 0
-  const { nodes } = await untilStatus({ app }, (status) => status.nodes.every(isBusy))
+  const { nodes } = await waitForValue(
+    () => statusOf({ app }),
+    (status) => status.nodes.every(isBusy),
+  )
   isOver = true
   await submitting
   const { p50, p99 } = nodes[0]?.latencyMs ?? { p50: 0, p99: 0 }

@@ -1,7 +1,7 @@
 import { defineMachine, MemoryNetwork } from '@quorate/core'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
 import { equal } from 'uvu/assert'
-import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { openNode } from '../../node/node.ts'
 import { defineService } from '../../service/define-service.ts'
 import { createTimerCheck } from './timers.ts'

@@ -2,9 +2,9 @@
 
 import type { Status } from '@quorate/client'
 import { defineMachine, type Machine } from '@quorate/core'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
 import { equal, is, match, not } from 'uvu/assert'
-import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { patientLimits } from '../../counter.test-support.ts'
 import { DevGroup } from '../../node/dev-group.ts'
 import { defineService } from '../../service/define-service.ts'

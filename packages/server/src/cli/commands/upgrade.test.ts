@@ -1,9 +1,9 @@
 // The commands `upgrade` and `status` during a rollout.
 
 import { defineMachine } from '@quorate/core'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
 import { is, match, not } from 'uvu/assert'
-import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { patientLimits } from '../../counter.test-support.ts'
 import { DevGroup } from '../../node/dev-group.ts'
 import { defineService, type Service } from '../../service/define-service.ts'

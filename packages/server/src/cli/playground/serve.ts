@@ -86,7 +86,7 @@ function addRoutes(app: Routes, token: string, playground: () => Playground): vo
   const guarded = {
     async preHandler({ query }: { readonly query: unknown }): Promise<void> {
       const given = Buffer.from((query as { readonly token: string }).token)
-const own = Buffer.from(token)
+      const own = Buffer.from(token)
       if (given.length !== own.length || !timingSafeEqual(given, own))
         throw new RequestError(401, 'unauthorized', 'Open the address that the playground has printed')
     },

@@ -2,9 +2,9 @@
 
 import { Readable } from 'node:stream'
 import { declareEvents, defineMachine } from '@quorate/core'
+import { RawSocket } from '@quorate/test-support/raw-socket'
 import { test } from 'uvu'
 import { equal, is, throws } from 'uvu/assert'
-import { RawSocket } from '../../../../../test/support/raw-socket.ts'
 import { patientLimits } from '../../counter.test-support.ts'
 import { DevGroup, defineService } from '../../index.ts'
 

@@ -21,7 +21,7 @@ import { Random } from '../world/random.ts'
 import { bad } from './check-options.ts'
 import type { Group, Workload } from './group.ts'
 import type { Generation } from './invariants/generations.ts'
-import type { SubmitResult, Replica, Submitted } from './replica.ts'
+import type { Replica, SubmitResult, Submitted } from './replica.ts'
 import { Violation } from './violation.ts'
 
 /** A command, with its caller if it has one, or the name that the client gave to a read. */

@@ -1,8 +1,8 @@
 // Tests simulated runs of the protocol.
 
+import { isSample, unlessSample } from '@quorate/test-support/sample'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { isSample, unlessSample } from '../../../../../test/support/sample.ts'
 import { playProtocol } from './protocol-run.ts'
 
 /** `npm run simulate` plays more seeds. */

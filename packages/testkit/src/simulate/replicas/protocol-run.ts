@@ -2,7 +2,6 @@
 // clients do.
 
 import type { Context } from '@quorate/core'
-import type { LeaveReason } from '@quorate/core/ports'
 import {
   defineMachine,
   type Incarnation,
@@ -10,6 +9,7 @@ import {
   type Machine,
   type ReplicatedState,
 } from '@quorate/core/internal/simulation'
+import type { LeaveReason } from '@quorate/core/ports'
 import { type Plan, type Shrunk, shrink } from '../run.ts'
 import { mixSeeds, Random } from '../world/random.ts'
 import type { Group, Workload } from './group.ts'
@@ -17,7 +17,7 @@ import type { Generation } from './invariants/generations.ts'
 import type { CommandName } from './invariants/responses.ts'
 import { type Played, play, type SeedOptions } from './play.ts'
 import { applyRemote, RemoteClients, type RemoteCommand, type RemoteState } from './remote-clients.ts'
-import type { SubmitResult, Replica } from './replica.ts'
+import type { Replica, SubmitResult } from './replica.ts'
 import { drawSetting, type SettingChoice } from './setting.ts'
 import { TimePhase } from './time-phase.ts'
 import { HoldCheckingState, HoldingOperator } from './upgrade-hold.ts'

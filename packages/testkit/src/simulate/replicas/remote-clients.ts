@@ -5,7 +5,7 @@ import type { Context } from '@quorate/core'
 import { type KeyedInput, keyedCommand } from '@quorate/core/internal/simulation'
 import type { Random } from '../world/random.ts'
 import type { Group } from './group.ts'
-import type { SubmitResult, Replica } from './replica.ts'
+import type { Replica, SubmitResult } from './replica.ts'
 import { Violation } from './violation.ts'
 
 export interface RemoteCommand {

@@ -2,7 +2,6 @@
 // but its clock, network and storage are simulated.
 
 import type { QuorateError } from '@quorate/core'
-import type { DirectEvent, StorageWrite, TransportEvent } from '@quorate/core/ports'
 import {
   type CommandOutcome,
   encodeVariants,
@@ -14,6 +13,7 @@ import {
   type Notice,
   type State,
 } from '@quorate/core/internal/simulation'
+import type { DirectEvent, StorageWrite, TransportEvent } from '@quorate/core/ports'
 import type { Place, Subject } from '../world/process.ts'
 import { engineOptions, type Group } from './group.ts'
 import type { Step } from './step.ts'
@@ -94,7 +94,11 @@ export class Replica implements Subject, LoopListener {
     return this.#commands.size + this.#reads.size
   }
 
-  submit(name: string, variants: readonly InputVariant[], respond: (outcome: SubmitResult) => void): Submitted {
+  submit(
+    name: string,
+    variants: readonly InputVariant[],
+    respond: (outcome: SubmitResult) => void,
+  ): Submitted {
     const request = ++this.#lastRequest
     const command: Command = { respond, number: undefined }
     this.#commands.set(request, command)

@@ -1,8 +1,8 @@
 // One slow node stalls the others for less than 1 % of the time (docs/protocol.md, "Slow members").
 
+import { isSample } from '@quorate/test-support/sample'
 import { test } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
-import { isSample } from '../../../../../test/support/sample.ts'
 import { type SlowNodeOptions, SlowNodeRun } from './slow-node.test-support.ts'
 
 const isThorough = process.env['QUORATE_TEST_ALL'] === '1'

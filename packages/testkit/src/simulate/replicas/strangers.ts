@@ -2,7 +2,6 @@
 // (docs/protocol.md, R5.25 to R5.28). Strangers can keep the group from starting an epoch. An operator then corrects
 // their configuration.
 
-import type { StorageRecord } from '@quorate/core/ports'
 import {
   type LoopListener,
   noBallot,
@@ -10,6 +9,7 @@ import {
   type StoreId,
   type VoterSet,
 } from '@quorate/core/internal/simulation'
+import type { StorageRecord } from '@quorate/core/ports'
 import type { Place, Subject } from '../world/process.ts'
 import { engineOptions, type Group } from './group.ts'
 import { watch } from './replica.ts'

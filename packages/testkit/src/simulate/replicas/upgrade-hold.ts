@@ -1,7 +1,7 @@
 // An operator who holds and releases the upgrades of a group, and the check that no entry defies a hold (R5.49).
 
-import type { Entry } from '@quorate/core/ports'
 import { ReplicatedState, upgradeHoldKey } from '@quorate/core/internal/simulation'
+import type { Entry } from '@quorate/core/ports'
 import type { Random } from '../world/random.ts'
 import type { Group } from './group.ts'
 import type { Replica } from './replica.ts'

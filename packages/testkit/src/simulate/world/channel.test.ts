@@ -1,8 +1,8 @@
 // Tests how a process reads the events of its daemon: views, quorum, and the daemon's death.
 
 import type { Member } from '@quorate/core'
-import type { TransportEvent } from '@quorate/core/ports'
 import { Daemon, type ModelDriver, Ring } from '@quorate/core/internal/simulation'
+import type { TransportEvent } from '@quorate/core/ports'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { Channel } from './channel.ts'

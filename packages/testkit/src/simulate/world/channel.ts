@@ -2,8 +2,8 @@
 // of the transport port. It also takes the messages that the process sends.
 
 import type { Member } from '@quorate/core'
-import { type GroupChange, type TransportEvent, ViewMerger } from '@quorate/core/ports'
 import type { Client, Daemon, Packet, Ring } from '@quorate/core/internal/simulation'
+import { type GroupChange, type TransportEvent, ViewMerger } from '@quorate/core/ports'
 import { type Environment, hashBytes } from './environment.ts'
 
 /** An item that the process has not read yet. Quorum notifications come through their own connection. */

@@ -2,8 +2,8 @@
 // and fail between nodes of one ring.
 
 import type { Member } from '@quorate/core'
-import type { DirectDelivery, DirectEvent } from '@quorate/core/ports'
 import { sameMember } from '@quorate/core/internal/simulation'
+import type { DirectDelivery, DirectEvent } from '@quorate/core/ports'
 import type { Environment } from './environment.ts'
 
 /** A node's direct channel. `cut` closes its connections. `silent` drops all messages while the connections stay open. */

@@ -1,8 +1,8 @@
 // The disk of one node. Writes complete in order, some time after they were submitted. After a crash, the disk has all
 // completed writes, and perhaps the first few of the others, but never half a write. A disk can be slow, full, or lost.
 
-import type { StorageWrite, Stored } from '@quorate/core/ports'
 import { ChunkDecoder, DiskImage, type LoopStorage } from '@quorate/core/internal/simulation'
+import type { StorageWrite, Stored } from '@quorate/core/ports'
 import type { Environment } from './environment.ts'
 
 /** A write does not fit the contents of the disk, so it breaks the contract of the storage port. */

@@ -1,8 +1,8 @@
 // Data that all parts of one world share: virtual time, random numbers, counters, the trace, and the faults of the run.
 
 import type { Member } from '@quorate/core'
-import type { DirectEvent, TransportEvent } from '@quorate/core/ports'
 import { describeEvent } from '@quorate/core/internal/simulation'
+import type { DirectEvent, TransportEvent } from '@quorate/core/ports'
 import { DirectNetwork } from './direct.ts'
 import type { Traits } from './fault-plan.ts'
 import { mixSeeds, Random } from './random.ts'

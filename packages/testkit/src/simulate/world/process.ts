@@ -2,8 +2,8 @@
 // The code under test is a `Subject`, which sees the world through its `Place`.
 
 import type { Clock, Member } from '@quorate/core'
-import type { DirectEvent, StorageWrite, TransportEvent } from '@quorate/core/ports'
 import type { LoopStorage } from '@quorate/core/internal/simulation'
+import type { DirectEvent, StorageWrite, TransportEvent } from '@quorate/core/ports'
 import { Channel } from './channel.ts'
 import { Timers } from './clock.ts'
 import { DirectEnd } from './direct.ts'

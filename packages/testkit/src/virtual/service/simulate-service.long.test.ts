@@ -3,10 +3,10 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
 import { equal, is, match, not } from 'uvu/assert'
 import { WebSocket } from 'ws'
-import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { type RunSimulationOptions, runSimulation } from '../../simulate/cli/run-simulation.ts'
 
 const file = new URL('broken-services.test-support.ts', import.meta.url)

@@ -115,7 +115,7 @@ export function followRun(first: Run, from: number): Feed<z.input<typeof progres
   /** Last known record of the run, because the run may be deleted at any time. */
   let last = first
   let position = from
-let hasEnded = false
+  let hasEnded = false
   return (state, since) => {
     const run = find(state)
     const values: z.input<typeof progress>[] = []

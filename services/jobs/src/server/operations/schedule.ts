@@ -47,7 +47,7 @@ export const scheduleQueries = {
       call.read(async (state) => {
         const { nodes } = state
         const scope = call.scope('jobs')
-const isFound = containing(text)
+        const isFound = containing(text)
         const isSelected = (job: string): boolean => scope.has(job) && isFound(job)
         const handler = label.handler('')
         const isShown = (each: string): boolean =>

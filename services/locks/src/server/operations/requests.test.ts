@@ -2,8 +2,8 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Waits } from '@quorate/server/internal'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { equal, is, match } from 'uvu/assert'
-import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { Nodes, nodesSuite } from '../service.test-support.ts'
 
 const test = nodesSuite('requests')

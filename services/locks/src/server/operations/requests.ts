@@ -72,7 +72,7 @@ export const requestCommands = {
       const asked = await call.submit.acquire(input)
       if (asked.status === 'deadlock') {
         const { steps, length } = asked.cycle
-const scope = call.scope('locks')
+        const scope = call.scope('locks')
         rejectDeadlock({ steps: steps.filter(({ lock }) => scope.has(lock)), length })
       }
       return asked.status === 'none' ? asked : waitWhile('waiting', input, call)

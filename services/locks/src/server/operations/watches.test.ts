@@ -1,7 +1,7 @@
 // Event streams, over real sockets.
 
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { equal } from 'uvu/assert'
-import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { type Nodes, nodesSuite } from '../service.test-support.ts'
 
 const test = nodesSuite('watches')

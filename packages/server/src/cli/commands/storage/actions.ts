@@ -3,8 +3,8 @@
 
 import { resolve } from 'node:path'
 import { downloadBackup } from '@quorate/client'
-import type { Stored } from '@quorate/core/ports'
 import { checkUpgrade, endOf, type NewGroupOptions, stateAtEnd, upTo } from '@quorate/core/internal/tools'
+import type { Stored } from '@quorate/core/ports'
 import { encodeBackup, type LongWork, restore, writeBackup } from '@quorate/storage'
 import { checkBlocks, openBackup } from '@quorate/storage/internal'
 import { defaultVotersMax } from '../../../admin/members/plan.ts'

@@ -1,8 +1,15 @@
 // Output of the command `log`: one line for each entry.
 
 import type { Incarnation } from '@quorate/core'
+import {
+  asBrief,
+  asJson,
+  type Command,
+  commandsOf,
+  describeBallot,
+  endOf,
+} from '@quorate/core/internal/tools'
 import type { Entry, EntryBody, Stored } from '@quorate/core/ports'
-import { asBrief, asJson, type Command, commandsOf, describeBallot, endOf } from '@quorate/core/internal/tools'
 import { participantsText, timeText } from './output.ts'
 
 interface LogOptions {

@@ -1,7 +1,14 @@
 // Results of the commands for data directories, as objects and as text.
 
+import {
+  asJson,
+  asText,
+  describeBallot,
+  endOf,
+  type StateAt,
+  type UpgradeCheck,
+} from '@quorate/core/internal/tools'
 import type { StorageOwner, StorageRecord } from '@quorate/core/ports'
-import { asJson, asText, describeBallot, endOf, type StateAt, type UpgradeCheck } from '@quorate/core/internal/tools'
 import type { BackupSummary } from '@quorate/storage'
 import { cliName } from '../../../service/cli-name.ts'
 import { table } from '../../command-line/index.ts'

@@ -6,9 +6,9 @@ import { readFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { listen } from '@quorate/server/internal'
 import protobuf, { type Root } from 'protobufjs'
-import { temporaryFolder } from '../../scripts/temporary-folder.ts'
-import { peers } from '../support/peers.ts'
-import { waitUntil } from '../support/wait-until.ts'
+import { temporaryFolder } from '../../../scripts/temporary-folder.ts'
+import { peers } from '../peers.ts'
+import { waitUntil } from '../wait-until.ts'
 
 const files = [
   'api/mvccpb/kv.proto',

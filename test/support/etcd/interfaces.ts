@@ -5,7 +5,7 @@ import { Agent, request } from 'node:http'
 import { createInterface } from 'node:readline'
 import { Client, credentials, type ServiceError } from '@grpc/grpc-js'
 import type { Method, Root, Type } from 'protobufjs'
-import { hangLimitMs } from '../support/wait-until.ts'
+import { hangLimitMs } from '../wait-until.ts'
 import type { Message } from './requests.ts'
 
 /** A call. It yields each answer, and a failure as a last message. */
