@@ -7,9 +7,11 @@ import { Comment } from 'typedoc'
 /** The modules that applications import. */
 const modules = [
   'core',
+  'core/cron',
   'core/ports',
   'core/contracts',
   'server',
+  'server/conventions',
   'server/http',
   'server/systemd',
   'client',

@@ -73,7 +73,9 @@ test('each test that SECURITY.md names exists', () => {
 test('each rule of docs/calls.md that the code cites exists', () => {
   const rules = read('docs/calls.md')
   const broken = filesWith('.ts').flatMap(({ path, text }) =>
-    (text.match(/\bC\d\.\d+\b/g) ?? []).filter((rule) => !rules.includes(`**${rule} `)).map((rule) => `${path}: ${rule}`),
+    (text.match(/\bC\d\.\d+\b/g) ?? [])
+      .filter((rule) => !rules.includes(`**${rule} `))
+      .map((rule) => `${path}: ${rule}`),
   )
   equal(broken, [])
 })

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { test } from 'uvu'
 import { equal, ok } from 'uvu/assert'
 import { pathsBelow } from '../docs/markdown.ts'
+import { listEntryPoints } from '../docs/public-api.ts'
 import { root } from '../root.ts'
 
 const read = (path: string): string => readFileSync(join(root, path), 'utf8')
@@ -15,18 +16,19 @@ const listExports = (folder: string): string[] =>
     ([, type = '', names = '']) => (names.match(/\w[\w ]*\w/g) ?? []).map((name) => type + name),
   )
 
-test('each value of a public entry point appears as code in a guide or README', () => {
+test('each value of a public entry point appears as code in a guide or README', async () => {
   const guides = pathsBelow('.', '.md').filter((path) => !/reference\/|CHANGELOG|CONTRIBUTING/.test(path))
   const code = guides.flatMap((path) => read(path).match(/^```.*?^```|`[^`\n]+`/gms) ?? [])
   const words = new Set(code.join().match(/\w+/g))
-  const values = [...read('docs/reference/public-api.txt').matchAll(/^(\S+) (\w+)\n {2}value: /gm)]
-  ok(values.length > 0)
-  equal(
-    values
-      .filter(([, , name = '']) => !words.has(name))
-      .map(([, entryPoint, name]) => `${entryPoint} ${name}`),
-    [],
-  )
+  for (const [entryPoint] of listEntryPoints()) {
+    const values = Object.keys(await import(entryPoint))
+    ok(values.length > 0, entryPoint)
+    equal(
+      values.filter((name) => !words.has(name)),
+      [],
+      entryPoint,
+    )
+  }
 })
 
 test("the server's main entry point has at most 40 names", () => {

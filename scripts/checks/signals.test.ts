@@ -5,7 +5,7 @@
 import { setImmediate } from 'node:timers/promises'
 import { connect, downloadBackup, JobClient, LockClient, StoreClient } from '@quorate/client'
 import { Nodes, pause } from '@quorate/client/base'
-import { readBatches, ServiceCalls, typedJson } from '@quorate/client/internal'
+import { ServiceCalls } from '@quorate/client/internal'
 import { liveConfig, MemoryMap } from '@quorate/cmap-config'
 import { checkSignalOption, openReplica } from '@quorate/core'
 import { Lease } from '@quorate/lease'
@@ -72,8 +72,8 @@ test('each call with the option signal rejects other forms, and shows the right 
     'LockClient.tryAcquire': (options) => locks.tryAcquire('a', options),
     'LockClient.watch': (options) => locks.watch('', options),
     'Metadata.update': (options) => replica.metadata.update('a', () => 1, options),
-    'Node.attempt': (options) => nodes.current.attempt(options),
-    'Node.send': (options) => nodes.current.send(unused, options),
+    'Nodes.current.attempt': (options) => nodes.current.attempt(options),
+    'Nodes.current.send': (options) => nodes.current.send(unused, options),
     'Nodes.ask': (options) => nodes.ask(unused, options),
     'Replica.barrier': (options) => replica.barrier(options),
     'Replica.capture': (options) => replica.capture(options),
@@ -87,13 +87,13 @@ test('each call with the option signal rejects other forms, and shows the right 
     'Replica.releaseUpgrades': (options) => replica.releaseUpgrades(options),
     'Replica.resume': (options) => replica.resume(options),
     'Replica.with': (options) => replica.with(options),
-    'ServiceCalls.events': (options) => calls.events(options),
-    'ServiceCalls.list': (options) => calls.list('a', {}, options).next(),
-    'ServiceCalls.pages': (options) => calls.pages('a', {}, options).next(),
-    'ServiceCalls.query': (options) => calls.query('a', {}, options),
-    'ServiceCalls.stream': (options) => calls.stream('a', unused, options).next(),
-    'ServiceCalls.submit': (options) => calls.submit('a', {}, options),
-    'ServiceCalls.watch': (options) => calls.watch('a', {}, options),
+    'Session.open(calls).events': (options) => calls.events(options),
+    'Session.open(calls).list': (options) => calls.list('a', {}, options).next(),
+    'Session.open(calls).pages': (options) => calls.pages('a', {}, options).next(),
+    'Session.open(calls).query': (options) => calls.query('a', {}, options),
+    'Session.open(calls).stream': (options) => calls.stream('a', unused, options).next(),
+    'Session.open(calls).submit': (options) => calls.submit('a', {}, options),
+    'Session.open(calls).watch': (options) => calls.watch('a', {}, options),
     'Session.acquire': (options) => session.acquire('a', options),
     'Session.campaign': (options) => session.campaign('a', 'me', options),
     'Session.tryAcquire': (options) => session.tryAcquire('a', options),
@@ -105,7 +105,6 @@ test('each call with the option signal rejects other forms, and shows the right 
     openNode: (options) => openNode(lockService, options),
     openReplica: (options) => openReplica(options),
     pause: (options) => pause(0, options),
-    readBatches: (options) => readBatches({ nodes, codec: typedJson }, unused, options).next(),
     restore: (options) => restore(unused, unused, unused, options),
     spawnLeased: (options) => spawnLeased(unused, [], options),
     startNode: (options) => startNode(lockService, options),

@@ -18,7 +18,7 @@ export const isPublic = (entryPoint: string): boolean =>
   !/\/internal\b|^@quorate\/(corosync-ffi|page|privileged)\b|^quorate\b/.test(entryPoint)
 
 /** Returns the source file of each public entry point, by its name. */
-function listEntryPoints(): (readonly [name: string, file: string])[] {
+export function listEntryPoints(): (readonly [name: string, file: string])[] {
   return packageFolders.flatMap((folder) => {
     const { name, exports } = JSON.parse(readFileSync(join(root, folder, 'package.json'), 'utf8'))
     return Object.entries<Record<string, string>>(exports)

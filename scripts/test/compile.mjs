@@ -39,7 +39,7 @@ function sourcesBelow(folder) {
 
 async function compile(path) {
   const source = join(root, path)
-const compiled = join(compiledFolder, path)
+  const compiled = join(compiledFolder, path)
   const { mtime } = statSync(source)
   if (statSync(compiled, { throwIfNoEntry: false })?.mtime.getTime() === mtime.getTime()) return
   const text = readFileSync(source, 'utf8')

@@ -28,7 +28,8 @@ export async function resolve(specifier, context, next) {
   if (specifier === 'uvu') return { url: strictUvu, shortCircuit: true }
   const resolved = await next(specifier, context) // Fails if the package has no such export.
   // Coverage is recorded for source files, so it needs them unbundled.
-  const isBundled = /^(@quorate\/(?!test-support\/)|quorate$)/.test(specifier) && !process.env['NODE_V8_COVERAGE']
+  const isBundled =
+    /^(@quorate\/(?!test-support\/)|quorate$)/.test(specifier) && !process.env['NODE_V8_COVERAGE']
   return isBundled ? { url: new URL(`${specifier}.js`, bundles).href, shortCircuit: true } : resolved
 }
 

@@ -1,12 +1,11 @@
 // What the author of a service needs. Hand-written routes have `@quorate/server/http`.
 
 export type { Identity } from '@quorate/client'
-export { checkUnrestricted, Scope } from './access/prefixes.ts'
+export { Scope } from './access/prefixes.ts'
 export type { Role } from './access/rules.ts'
 export type { Authenticate, User } from './access/users.ts'
 // The modules with an empty export add fields to other types, which the published declarations would otherwise lack.
 export type {} from './adapters/http/access.ts'
-export { condition } from './adapters/http/conditions.ts'
 export type {} from './adapters/http/hand-written.ts'
 export { type ServiceCli, serve } from './cli/serve.ts'
 export type { StartOptions } from './cli/start/options.ts'
@@ -15,9 +14,7 @@ export { RequestError } from './errors.ts'
 export { DevGroup, type DevOptions } from './node/dev-group.ts'
 export { type NodeOptions, type OpenNode, openNode } from './node/node.ts'
 export { limitGarbage } from './overload/garbage.ts'
-export { hasShare } from './overload/limits.ts'
 export type { Call, QueryCall, WatchCall } from './service/call.ts'
-export { cliName } from './service/cli-name.ts'
 export { type CombinedService, combineServices } from './service/combine-services.ts'
 export {
   type DefinedService,
@@ -33,8 +30,7 @@ export {
   operationsOf,
   type Since,
 } from './service/operation.ts'
-export { type PageEntry, pageFields, pageLengthMax, pageOf, reportNames } from './service/pages.ts'
-export { checkQuota, type FoundProblem } from './service/reports.ts'
-export { strict } from './service/schemas.ts'
+export { type PageEntry, pageFields, pageOf } from './service/pages.ts'
+export type { FoundProblem } from './service/reports.ts'
 export { ServiceNode } from './service/service-node.ts'
 export { type Query, query } from './service/shorthand.ts'

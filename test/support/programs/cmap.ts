@@ -13,7 +13,7 @@ import { type DispatchFlag, libcmap, nativeCallbackCount } from '@quorate/corosy
 import { named, report, serve } from '../remote.ts'
 
 /** The behaviour of a tracking's handler after it has reported its first change. */
-export type Reaction = 'delete' | 'throw' | 'close'
+type Reaction = 'delete' | 'throw' | 'close'
 
 const handles = new Map<string, CmapConnection>()
 const trackings = new Map<string, CmapTracking>()

@@ -9,7 +9,8 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { HandlerRun, RunLease } from '@quorate/client'
-import { hasShare, type Identity, Scope } from '@quorate/server'
+import { type Identity, Scope } from '@quorate/server'
+import { hasShare } from '@quorate/server/conventions'
 import { labelsMax } from '../machine/nodes.ts'
 import type { AttemptResult } from '../machine/state.ts'
 import { lost, type RunAttempt } from './attempt.ts'

@@ -1,7 +1,8 @@
 // Metrics of the locks. The number of grants differs between nodes. All other metrics are the
 // same on all nodes that are up to date.
 
-import { addGauges, checkQuota } from '@quorate/server'
+import { addGauges } from '@quorate/server'
+import { checkQuota } from '@quorate/server/conventions'
 import { Counter } from 'prom-client'
 import type { LockEvent } from '../machine/events.ts'
 import type { LockNode } from './define.ts'

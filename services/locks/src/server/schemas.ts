@@ -1,6 +1,6 @@
 // Schemas that several operations share. Those with a title are also types of `@quorate/client`.
 
-import { strict } from '@quorate/server'
+import { strict } from '@quorate/server/conventions'
 import { z } from 'zod'
 import { lockName, name, nameLengthMax } from '../machine/names.ts'
 import { idLengthMax, valueLengthMax } from '../machine/rejections.ts'

@@ -1,7 +1,7 @@
 // Shows the locks, sessions and requests of a state as clients see them.
 
 import type { LockInfo, RequestInfo, RequestStatus, SessionDetails, TaggedLock } from '@quorate/client'
-import { pageLengthMax } from '@quorate/server'
+import { pageLengthMax } from '@quorate/server/conventions'
 import { type RequestName, statusOf } from '../machine/acquire.ts'
 import { reject } from '../machine/rejections.ts'
 import {

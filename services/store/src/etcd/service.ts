@@ -1,6 +1,6 @@
 // etcd's interfaces on a node: the table of its methods, for gRPC and for the JSON gateway.
 
-import { cliName } from '@quorate/server'
+import { cliName } from '@quorate/server/conventions'
 import type { Routes } from '@quorate/server/http'
 import { RpcError, type RpcMethod } from '@quorate/server/internal'
 import protobuf, { type Type } from 'protobufjs'

@@ -1,6 +1,7 @@
 // The keys that an identity may use, as ranges of bytes.
 
-import { hasShare, type Identity, RequestError, Scope } from '@quorate/server'
+import { type Identity, RequestError, Scope } from '@quorate/server'
+import { hasShare } from '@quorate/server/conventions'
 import {
   type Caller,
   contains,

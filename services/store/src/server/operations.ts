@@ -1,16 +1,8 @@
 // The operations of the store. For curl, single keys also have hand-written routes: see routes.ts.
 
 import type { ImportedKey, ImportedLease, KeyContent } from '@quorate/client'
-import {
-  cliName,
-  hasShare,
-  type Identity,
-  operationsOf,
-  pageFields,
-  pageOf,
-  RequestError,
-  strict,
-} from '@quorate/server'
+import { type Identity, operationsOf, pageFields, pageOf, RequestError } from '@quorate/server'
+import { cliName, hasShare, strict } from '@quorate/server/conventions'
 import { z } from 'zod'
 import { checkCompaction, checkRevision } from '../machine/compaction.ts'
 import { checkPart, type ImportInput } from '../machine/import.ts'

@@ -1,6 +1,7 @@
 // Tells operators that the store is nearly full, and shows its size to monitors.
 
-import { addGauges, checkQuota, type FoundProblem } from '@quorate/server'
+import { addGauges, type FoundProblem } from '@quorate/server'
+import { checkQuota } from '@quorate/server/conventions'
 import { findQuota, findShare, isFull, roomAdvice } from '../machine/quotas.ts'
 import type { StoreNode } from './key-value-store.ts'
 

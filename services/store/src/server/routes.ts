@@ -1,6 +1,7 @@
 // The routes `/keys/KEY`. Unlike the operations, they let curl send a value as it is, and use HTTP's conditions.
 
-import { RequestError, strict } from '@quorate/server'
+import { RequestError } from '@quorate/server'
+import { strict } from '@quorate/server/conventions'
 import {
   allow,
   conditionOf,

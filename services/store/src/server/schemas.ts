@@ -1,7 +1,8 @@
 // Schemas that the store's routes and operations share. Those with a title are also types of `@quorate/client`.
 // Keys and values are bytes, and appear as strings if they are UTF-8.
 
-import { condition, pageOf, strict } from '@quorate/server'
+import { pageOf } from '@quorate/server'
+import { condition, strict } from '@quorate/server/conventions'
 import { z } from 'zod'
 import { importedRevisionMax } from '../machine/import.ts'
 import { ttlMsMax as leaseTtlMsMax } from '../machine/leases.ts'

@@ -169,7 +169,10 @@ const rows: Readonly<Record<string, readonly [Setting, ...Step[]]>> = {
     [0, reset, 'leave, pause 50'],
     [0, soldOut, 'return unapplied'],
   ],
-  'C4.3: it also vouches through a fallback': [{ idempotency: 'key', isFallback: true }, [10, fromNode(403, 'not-yours', 'unapplied'), 'unavailable unapplied']],
+  'C4.3: it also vouches through a fallback': [
+    { idempotency: 'key', isFallback: true },
+    [10, fromNode(403, 'not-yours', 'unapplied'), 'unavailable unapplied'],
+  ],
   'C4.3: a single node does not': [
     numbered,
     [0, reset, 'leave, pause 50'],

@@ -1,7 +1,7 @@
 // Causes the faults of a run's plan (fault-plan.ts).
 
 import type { Environment } from './environment.ts'
-import { type FaultKind, type FaultWeights } from './fault-plan.ts'
+import type { FaultKind, FaultWeights } from './fault-plan.ts'
 import type { Network } from './network.ts'
 import type { Node } from './node.ts'
 import type { Random } from './random.ts'

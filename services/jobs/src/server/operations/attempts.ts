@@ -1,6 +1,7 @@
 // Operations for applications, which perform jobs with handlers: see ../../runner/applications.ts.
 
-import { RequestError, strict } from '@quorate/server'
+import { RequestError } from '@quorate/server'
+import { strict } from '@quorate/server/conventions'
 import { z } from 'zod'
 import { jobName } from '../../machine/job-spec.ts'
 import { define } from '../define.ts'

@@ -2,17 +2,8 @@
 
 import type { JobSpec } from '@quorate/client'
 import { Rejection } from '@quorate/core'
-import {
-  checkUnrestricted,
-  condition,
-  hasShare,
-  type Identity,
-  pageFields,
-  pageOf,
-  RequestError,
-  Scope,
-  strict,
-} from '@quorate/server'
+import { type Identity, pageFields, pageOf, RequestError, Scope } from '@quorate/server'
+import { checkUnrestricted, condition, hasShare, strict } from '@quorate/server/conventions'
 import { z } from 'zod'
 import { jobName, jobSpec } from '../../machine/job-spec.ts'
 import { checkSpec, measureChange } from '../../machine/jobs.ts'

@@ -1,6 +1,7 @@
 // Operations that show runs and their output, and stop them.
 
-import { type Feed, type Identity, pageFields, pageOf, RequestError, Scope, strict } from '@quorate/server'
+import { type Feed, type Identity, pageFields, pageOf, RequestError, Scope } from '@quorate/server'
+import { strict } from '@quorate/server/conventions'
 import { z } from 'zod'
 import { listAttempts } from '../../machine/attempts.ts'
 import { jobName } from '../../machine/job-spec.ts'

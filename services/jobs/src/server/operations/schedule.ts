@@ -1,6 +1,7 @@
 // Operations that show the past and future runs of all jobs, and report changes.
 
-import { reportNames, type Since, strict } from '@quorate/server'
+import type { Since } from '@quorate/server'
+import { reportNames, strict } from '@quorate/server/conventions'
 import { z } from 'zod'
 import { isPresent, label } from '../../machine/nodes.ts'
 import type { ReadonlyJobsState, Run } from '../../machine/state.ts'

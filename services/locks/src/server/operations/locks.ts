@@ -1,6 +1,7 @@
 // Operations that show, validate and follow locks.
 
-import { pageFields, pageOf, reportNames, strict } from '@quorate/server'
+import { pageFields, pageOf } from '@quorate/server'
+import { reportNames, strict } from '@quorate/server/conventions'
 import { z } from 'zod'
 import { lockName } from '../../machine/names.ts'
 import { tokenKey } from '../../machine/state.ts'

@@ -1,6 +1,7 @@
 // Operations for operators. Each change leaves an audit record.
 
-import { pageFields, pageOf, query, strict } from '@quorate/server'
+import { pageFields, pageOf, query } from '@quorate/server'
+import { strict } from '@quorate/server/conventions'
 import { z } from 'zod'
 import { lockName } from '../../machine/names.ts'
 import type { LockNode } from '../define.ts'

@@ -1,6 +1,7 @@
 // Operations by which sessions acquire and release locks.
 
-import { type QueryCall, strict } from '@quorate/server'
+import type { QueryCall } from '@quorate/server'
+import { strict } from '@quorate/server/conventions'
 import { z } from 'zod'
 import type { RequestName } from '../../machine/acquire.ts'
 import { rejectDeadlock } from '../../machine/deadlock.ts'

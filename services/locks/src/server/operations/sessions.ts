@@ -2,7 +2,8 @@
 
 import { createHash, randomUUID } from 'node:crypto'
 import { shortSessionWarning } from '@quorate/client/internal/shared'
-import { pageFields, pageOf, strict } from '@quorate/server'
+import { pageFields, pageOf } from '@quorate/server'
+import { strict } from '@quorate/server/conventions'
 import { z } from 'zod'
 import type { LockEvent } from '../../machine/events.ts'
 import { name } from '../../machine/names.ts'
