@@ -11,7 +11,7 @@ export const responseMeanings: Readonly<Record<string, string>> = {
   'body-too-large':
     'The body exceeds the limit of the route, by default 64 KiB, or has more than 65,536 JSON values.',
   conflict: 'The name or the addresses of a joining host do not fit the cluster.',
-  'credential-in-use': 'Another identity has this token.',
+  'credential-in-use': 'Another identity has this token, or it was revoked.',
   draining: 'This node is draining. Ask another node.',
   forbidden: 'The role or the prefixes of the identity do not allow this, or a foreign web page has asked.',
   'identity-needed': 'This needs a token, even with `--dev` or `--insecure`.',

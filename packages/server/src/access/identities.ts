@@ -19,6 +19,26 @@ interface IdentityRecord extends Permissions {
   readonly credentials: readonly StoredCredential[]
 }
 
+/**
+ * Remembers a revoked credential. A client repeats the creation of a token if its node is silent. That node may only be
+ * paused, and run its copy after the token was revoked. The tombstone is in the identity's own record, so it also stops a
+ * copy that has read the record before the token existed.
+ */
+interface Tombstone {
+  readonly id: string
+  readonly untilMs: number
+}
+
+const tombstoneMs = 86_400_000
+
+/** An identity without credentials no longer exists. Its record stays for its tombstones. */
+type StoredRecord = (IdentityRecord | { readonly credentials?: never }) & {
+  readonly tombstones?: readonly Tombstone[]
+}
+
+const listTombstones = ({ tombstones = [] }: StoredRecord): Tombstone[] =>
+  tombstones.filter(({ untilMs }) => untilMs > Date.now())
+
 /** The identity for which a credential stands. */
 export interface Holder extends Permissions, Pick<Credential, 'expiresAtMs'> {
   readonly name: string
@@ -105,6 +125,7 @@ export class Identities {
     credential: Credential,
     by: string,
   ): Promise<IdentityInfo> {
+    await this.#dropOldRecord()
     const isSame = ({ sha256 }: Credential): boolean => sha256 === credential.sha256
     const record = await this.#update(name, (old) => {
       const { name: holder = name } = this.find(credential.kind, credential.sha256) ?? {}
@@ -190,20 +211,51 @@ export class Identities {
     return describe(name, revoked)
   }
 
-  *#records(): Iterable<[name: string, record: IdentityRecord]> {
+  *#stored(): Iterable<[name: string, record: StoredRecord]> {
     for (const [key, record] of this.#replica.metadata.records)
-      if (key.startsWith(keyPrefix)) yield [key.slice(keyPrefix.length), record as IdentityRecord]
+      if (key.startsWith(keyPrefix)) yield [key.slice(keyPrefix.length), record as StoredRecord]
   }
 
-  #update<T>(name: string, change: (old: IdentityRecord | undefined) => T): Promise<T> {
-    return this.#replica.metadata.update(
-      keyPrefix + name,
-      (old) => change(old as IdentityRecord | undefined),
-      {
-        deadlineMs: this.#deadlineMs(),
-      },
-    )
+  *#records(): Iterable<[name: string, record: IdentityRecord]> {
+    for (const [name, record] of this.#stored()) if (record.credentials !== undefined) yield [name, record]
   }
+
+  /** Deletes one record that has only expired tombstones. Each new credential does this, so they cannot pile up. */
+  async #dropOldRecord(): Promise<void> {
+    for (const [name, record] of this.#stored())
+      if (record.credentials === undefined && listTombstones(record).length === 0)
+        return void (await this.#update(name, (old) => old))
+  }
+
+  /** @throws {RequestError} `credential-in-use`: `change` has added a credential that was revoked */
+  async #update<T extends IdentityRecord | undefined>(
+    name: string,
+    change: (old: IdentityRecord | undefined) => T,
+  ): Promise<T> {
+    let changed!: T
+    const changeStored = (found: unknown): StoredRecord | undefined => {
+      const stored = (found ?? {}) as StoredRecord
+      const { tombstones: _, ...old } = stored
+      changed = change(old.credentials && (old as IdentityRecord))
+      // Root creates a delegation for each of its commands, and only at its own node.
+      return name.startsWith(delegationPrefix) ? changed : addTombstones(stored, changed)
+    }
+    await this.#replica.metadata.update(keyPrefix + name, changeStored, { deadlineMs: this.#deadlineMs() })
+    return changed
+  }
+}
+
+/** Returns a changed record with the earlier tombstones, and with one for each valid credential that it has lost. */
+function addTombstones(before: StoredRecord, after: IdentityRecord | undefined): StoredRecord | undefined {
+  const kept = new Set(after?.credentials.map(shortId))
+  const tombstones = listTombstones(before)
+  if (tombstones.some(({ id }) => kept.has(id)))
+    throw new RequestError(409, 'credential-in-use', 'This token was revoked. Create a new one')
+  for (const credential of before.credentials ?? []) {
+    const id = shortId(credential)
+    if (!kept.has(id) && !hasExpired(credential)) tombstones.push({ id, untilMs: Date.now() + tombstoneMs })
+  }
+  return tombstones.length === 0 ? after : { ...after, tombstones }
 }
 
 /** The options of `Identities.addToken`. By default, the token has no restrictions and never expires. */

@@ -20,7 +20,7 @@ export interface AdminContext {
 
 export const define = operationsOf<Machine, AdminContext, never, BuiltInOptions>()
 
-/** No command of this service needs an idempotency key: a repetition does no harm, and some work without a majority. */
+/** No command of this service needs an idempotency key: a repetition does no harm, and some work without a majority (C4.7). */
 export const operatorCommand = { role: 'operator', idempotent: true } as const
 
 export const nodeid = z.int().min(1).max(0xffff_ffff).describe('Node id')

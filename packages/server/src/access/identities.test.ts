@@ -1,0 +1,46 @@
+import assert from 'node:assert/strict'
+import { mock } from 'node:test'
+import { defineMachine, MemoryNetwork, openReplica } from '@quorate/core'
+import { hangLimitMs } from '@quorate/test-support/wait-until'
+import { test } from 'uvu'
+import { Identities } from './identities.ts'
+
+const machine = defineMachine({ name: 'empty', version: 1, initial: () => ({}), reducers: {} })
+const reader = { role: 'reader' } as const
+
+async function open() {
+  const transport = new MemoryNetwork({ nodes: [1] }).node(1)
+  const replica = await openReplica({ machine, group: 'identities', transport, voters: [1] })
+  const identities = new Identities(replica, () => hangLimitMs)
+  await identities.addToken('ann', 'first', reader)
+  return { replica, identities, [Symbol.asyncDispose]: () => replica.close() }
+}
+
+test.after.each(() => mock.restoreAll())
+
+test('a late copy of its creation does not bring a revoked token back', async () => {
+  await using group = await open()
+  const { identities } = group
+  await identities.revoke('ann')
+  await assert.rejects(identities.addToken('ann', 'first', reader), { code: 'credential-in-use' })
+  await assert.rejects(identities.revoke('ann'), { code: 'not-found' })
+  assert.deepEqual(identities.list(), [])
+
+  await identities.addToken('ann', 'second', { role: 'client' })
+  await identities.addToken('ann', 'third', { role: 'client' })
+  await identities.revoke('ann', identities.list()[0]?.credentials[0]?.id)
+  for (const token of ['first', 'second'])
+    await assert.rejects(identities.addToken('ann', token, { role: 'client' }), { code: 'credential-in-use' })
+  assert.equal(identities.findName('third'), 'ann')
+})
+
+test('a revoked identity leaves the metadata after a day', async () => {
+  await using group = await open()
+  await group.identities.revoke('ann')
+  const { now } = Date
+  mock.method(Date, 'now', () => now() + 86_400_001)
+  await group.identities.addToken('bob', 'second', reader)
+  assert.deepEqual([...group.replica.metadata.records.keys()], ['identity/bob'])
+})
+
+test.run()
