@@ -20,7 +20,7 @@ const views: readonly Action<Admin>[] = [
   async ({ query }) => {
     const [{ last }] = await Promise.all([query.log({ limit: 5 }), query.logChanges({ limit: 5 })])
     // The next call may reach a node with another history.
-    await query.logState({ index: last }).catch(allow('not-found'))
+    await query.logState({ index: last }).catch(allow('no-such-entry'))
   },
   ({ watch }) =>
     Promise.all([takeFirst(watch.status()), takeFirst(watch.timeline()), takeFirst(watch.log())]),
