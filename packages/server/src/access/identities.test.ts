@@ -34,6 +34,13 @@ test('a late copy of its creation does not bring a revoked token back', async ()
   assert.equal(identities.findName('third'), 'ann')
 })
 
+test('a token that was revoked after its expiry stays revoked, too', async () => {
+  await using group = await open()
+  await group.identities.addToken('bob', 'short', { ...reader, expiresAtMs: Date.now() })
+  await group.identities.revoke('bob')
+  await assert.rejects(group.identities.addToken('bob', 'short', reader), { code: 'credential-in-use' })
+})
+
 test('a revoked identity leaves the metadata after a day', async () => {
   await using group = await open()
   await group.identities.revoke('ann')

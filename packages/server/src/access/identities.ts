@@ -245,7 +245,7 @@ export class Identities {
   }
 }
 
-/** Returns a changed record with the earlier tombstones, and with one for each valid credential that it has lost. */
+/** Returns a changed record with a tombstone for each credential that it has lost. It keeps the newest hundred. */
 function addTombstones(before: StoredRecord, after: IdentityRecord | undefined): StoredRecord | undefined {
   const kept = new Set(after?.credentials.map(shortId))
   const tombstones = listTombstones(before)
@@ -253,9 +253,12 @@ function addTombstones(before: StoredRecord, after: IdentityRecord | undefined):
     throw new RequestError(409, 'credential-in-use', 'This token was revoked. Create a new one')
   for (const credential of before.credentials ?? []) {
     const id = shortId(credential)
-    if (!kept.has(id) && !hasExpired(credential)) tombstones.push({ id, untilMs: Date.now() + tombstoneMs })
+    // Even an expired one needs it, because a late copy would count its TTL anew.
+    if (!kept.has(id)) tombstones.push({ id, untilMs: Date.now() + tombstoneMs })
   }
-  return tombstones.length === 0 ? after : { ...after, tombstones }
+  if (tombstones.length === 0) return after
+  tombstones.splice(0, tombstones.length - credentialsMax)
+  return after === undefined ? { tombstones } : { ...after, tombstones }
 }
 
 /** The options of `Identities.addToken`. By default, the token has no restrictions and never expires. */

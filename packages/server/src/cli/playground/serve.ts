@@ -53,7 +53,12 @@ export async function servePlayground(options: PlaygroundOptions): Promise<void>
     await app.ready()
     const pageUrl = `http://127.0.0.1:${await listen(app.server, port && port + nodeids.length)}`
     playground = new Playground(await options.openStage(pageUrl), tour, signal)
-    await playground.stage.addToken(token)
+    await playground.stage.addToken(token).catch((cause: RequestError) => {
+      if (cause.code !== 'credential-in-use') throw cause
+      throw new Error(
+        'The saved token was revoked. To get a new one, delete the file dev-token in the data directory',
+      )
+    })
     markStarted()
     const urls = listUrls(playground)
     for (const [place, url] of urls.entries()) log.info(`Node ${place + 1} listens on ${url}`)
