@@ -2,7 +2,7 @@
 
 import { strict as assert } from 'node:assert'
 import { createHash } from 'node:crypto'
-import { type Connection, connect } from '@quorate/client'
+import { type Connection, connect, type ServiceError } from '@quorate/client'
 import { type Action, allow, takeFirst, takeTurns } from './callers.ts'
 import type { Simulated, Workload } from './service.ts'
 
@@ -40,7 +40,10 @@ export function createAdminWorkload(): Workload {
       await using guest = connect(options.urls, { ...options, token })
       assert.equal((await guest.admin.query.identity()).name, identity)
       assert.ok((await query.identities()).some(({ name }) => name === identity))
-      await submit.revoke({ identity })
+      await submit.revoke({ identity }).catch((error: ServiceError) => {
+        // An earlier copy has revoked it (C4.7). The check tries the token in this case, too.
+        if (error.code !== 'not-found' || error.outcome !== 'unknown') throw error
+      })
       revoked.push(token)
     },
     async ({ submit, query }, { random, run }) => {

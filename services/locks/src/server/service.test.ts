@@ -17,7 +17,7 @@ test('the OpenAPI document describes the parameters and answers of every route',
       ...operation,
     })),
   )
-  is(Object.keys(document.paths).filter((path) => path.includes('/locks/')).length, 20)
+  is(Object.keys(document.paths).filter((path) => path.includes('/locks/')).length, 21)
   for (const { name, path, summary, parameters = [], responses, security } of operations) {
     ok(summary, name)
     const inPath = parameters.filter((each) => each.in === 'path').map((each) => each.name)
