@@ -1,6 +1,6 @@
 // Tests the scheduler's effect by counts, which do not depend on the speed of the host.
 
-import { FairScheduler } from '@quorate/server/internal'
+import type { FairScheduler } from '@quorate/server/internal'
 
 /** Lets the nodes of this process act as if each step took a whole turn. */
 export class ScarceTurns implements Disposable {
@@ -10,13 +10,14 @@ export class ScarceTurns implements Disposable {
   #stepsInTurn = 0
   readonly #restore: () => void
 
-  constructor() {
-    const { hasTime } = FairScheduler.prototype
+  /** @param scheduler the class that the nodes use. A test run has one copy in the sources, and one in the bundled package */
+  constructor(scheduler: typeof FairScheduler) {
+    const { hasTime } = scheduler.prototype
     const isUnused = (): boolean => this.#stepsInTurn === 0
-    FairScheduler.prototype.hasTime = function () {
+    scheduler.prototype.hasTime = function () {
       return hasTime.call(this) && isUnused()
     }
-    this.#restore = () => Object.assign(FairScheduler.prototype, { hasTime })
+    this.#restore = () => Object.assign(scheduler.prototype, { hasTime })
   }
 
   readonly step = (): void => {

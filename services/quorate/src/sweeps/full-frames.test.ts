@@ -3,7 +3,7 @@
 
 import { mock } from 'node:test'
 import { frameLimits } from '@quorate/client/internal'
-import { Dispatcher } from '@quorate/server/internal'
+import { Dispatcher, FairScheduler } from '@quorate/server/internal'
 import { type Route, readRoutes, sampleOf } from '@quorate/test-support/openapi'
 import { isOperation, RawSocket } from '@quorate/test-support/raw-socket'
 import { takeSample } from '@quorate/test-support/sample'
@@ -44,7 +44,7 @@ const inputs: Readonly<Record<string, object>> = {
 /** Returns the maximum number of calls that have ended in one turn; 0 if none has reached the operation's code. */
 async function sendFullFrame(url: string, route: Route): Promise<number> {
   using socket = await RawSocket.open(url)
-  using turns = new ScarceTurns()
+  using turns = new ScarceTurns(FairScheduler)
   let started = 0
   let isWrapped = false
   const { prepare } = Dispatcher.prototype

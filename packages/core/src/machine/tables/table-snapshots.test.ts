@@ -35,7 +35,7 @@ function decoded(bytes: Uint8Array, chunkBytes = bytes.length): TableTree {
 const golden = '90038419096ac88453e4e50684c400000086000086026131028604f09f988002'
 /** A snapshot of a state without tables. */
 const tableless =
-  '8b06860d71756f726174652d73746174650f86036f6c64018c12860269648c03860672616e646f6d01860a67656e65726174696f' +
+  '8b06860d71756f726174652d73746174651086036f6c64018c12860269648c03860672616e646f6d01860a67656e65726174696f' +
   '6e8c0386066e756d6265720086066e6f6465696401860b696e6361726e6174696f6e0186087265706c616365648b008605696e64' +
   '657801860674696d654d7384e803000086087265766973696f6e8440420f00860d66697273745265766973696f6e8441420f0086' +
   '0974696d654f664461798c038606766f746572738c0286076e6f64656964738b01018606706f6c69637986086d616a6f72697479' +
@@ -114,13 +114,13 @@ test('the encoded form of a snapshot without tables has not changed', () => {
   restored.restore(Buffer.from(tableless, 'hex'))
   assert.is(restored.digest(), replicated.digest())
   for (const [format, expected] of [
-    [14, 'VersionTooOld'],
-    [16, 'VersionTooNew'],
+    [15, 'VersionTooOld'],
+    [17, 'VersionTooNew'],
   ] as const) {
     const other = encode(['quorate-state', format])
     const { code, message } = errorOf(() => replicated.restore(other))
     assert.is(code, expected)
-    assert.match(message, `has format ${format}, but this build reads only format 15`)
+    assert.match(message, `has format ${format}, but this build reads only format 16`)
   }
 })
 

@@ -10,6 +10,7 @@ import { equal, is } from 'uvu/assert'
 import { z } from 'zod'
 import { patientLimits } from '../../counter.test-support.ts'
 import { DevGroup, defineService, operationsOf } from '../../index.ts'
+import { FairScheduler } from '../../overload/fair-scheduler.ts'
 import type { Call } from '../../service/call.ts'
 
 const machine = defineMachine({
@@ -71,7 +72,7 @@ const calls = 20
 /** Lets all calls of a frame start their wait concurrently. Returns how many have continued in one turn. */
 async function countPerTurn(wait: Code, path: string, options: object): Promise<number> {
   using socket = await RawSocket.open(group.url(1))
-  using turns = new ScarceTurns()
+  using turns = new ScarceTurns(FairScheduler)
   code = (call) => once(gate, 'open').then(() => wait(call).finally(turns.step))
   socket.sendFrame(calls, path, { options })
   await waitUntil(() => gate.listenerCount('open') === calls)
