@@ -8,7 +8,7 @@ import { type HttpLimits, Quota } from '../../overload/limits.ts'
 /** A poll waits for at most its `holdMs`. A stream can stay open for ever. */
 type OpenCallKind = 'poll' | 'stream'
 
-interface OpenCall {
+export interface OpenCall {
   readonly kind: OpenCallKind
   /** Called when the node shuts down. */
   end(): void
