@@ -19,7 +19,7 @@ import { areSiblings, firstGeneration, forcedGeneration } from './generations.ts
 import { type Attendance, attendanceOf, judgeView, roleIn, votersOf, votingIn } from './primary.ts'
 import { learnUncounted } from './refuse.ts'
 import { awaitsSiblings, explainSplit, isChoice, isSplit, mayInstallIfSplit } from './siblings.ts'
-import { chargeWait, mayWaitFor } from './slow-members.ts'
+import { chargeWait, isKeptByChange, mayWaitFor } from './slow-members.ts'
 import {
   claimantsOf,
   countable,
@@ -189,7 +189,8 @@ function haveAllResponded(
     const key = memberKey(member)
     // A round in which this replica wants to vote again is useless without it (R5.45).
     if (key === memberKey(state.self) && awaitsVote(state)) return promises.has(key)
-    const isGivenUp = force?.missing.includes(member.nodeid) ?? !mayWaitFor(state, key)
+    const isGivenUp =
+      force?.missing.includes(member.nodeid) ?? !(mayWaitFor(state, key) || isKeptByChange(state, member))
     return promises.has(key) || refusals.get(key)?.stranger === true || isGivenUp
   })
 }

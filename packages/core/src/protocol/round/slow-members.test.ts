@@ -105,6 +105,29 @@ testRule(test, 'rounds stop waiting for a late member, until it is prompt', 'no-
   assertAllHave(ensemble, '')
 })
 
+test('a member that is always a little late can become a voter, even after it has spent its budget', () => {
+  const ensemble = Ensemble.running({ voters: all }, ...all)
+  const delayed: { readonly dueMs: number; readonly to: number; readonly message: Message }[] = []
+  ensemble.lose = (to, from, message) => {
+    const isLate = from === 3 && message.type === 'promise'
+    if (isLate) delayed.push({ dueMs: ensemble.now + 90, to, message })
+    return isLate
+  }
+  const { state } = ensemble.actor(1)
+  for (let change = 0; change < 20; change++) {
+    const voters = change % 2 === 0 ? [1, 2] : all
+    ensemble.change(1, voters)
+    for (let ms = 0; ms < 120_000 && `${state.voters.nodeids}` !== `${voters}`; ms += 10) {
+      ensemble.pass(10)
+      while (delayed[0] !== undefined && delayed[0].dueMs <= ensemble.now) {
+        const { to, message } = delayed.shift() as (typeof delayed)[0]
+        ensemble.inject(to, 3, message)
+      }
+    }
+    assert.equal(state.voters.nodeids, voters, `change ${change}`)
+  }
+})
+
 testRule(test, 'a pause defers a takeover, but only once', 'pauses-ignored', (protocol) => {
   const ensemble = Ensemble.running({ voters: all, protocol }, ...all)
   ensemble.view(all)

@@ -1,7 +1,7 @@
 // Keeps a slow member from stalling the others (docs/protocol.md, "Slow members").
 
 import { type Ballot, compareBallots } from '../../model/ballot.ts'
-import type { Process } from '../../model/identity.ts'
+import { type Member, type Process, sameMember } from '../../model/identity.ts'
 import { memberKey, type PromiseState, type State } from '../state.ts'
 import { resetTakeover } from './takeover.ts'
 
@@ -48,6 +48,12 @@ export function chargeWait(state: State, promise: PromiseState, from: Process): 
 export function mayWaitFor({ nowMs, waitBudgets, pauseMs, timeouts }: State, key: string): boolean {
   const spentMs = ((waitBudgets.get(key)?.fullAtMs ?? 0) - nowMs) / refillFactor
   return pauseMs > 0 || spentMs < timeouts.collectionMsMax
+}
+
+/** Whether a round waits for a member without a budget, because the voters change and the member is in the epoch (R5.47). */
+export function isKeptByChange({ change, voters, epoch }: State, member: Member): boolean {
+  const isChanging = change !== null || voters.next !== undefined
+  return isChanging && epoch.participants.some((each) => sameMember(each, member))
 }
 
 /** Notes by how much a timer of a round is overdue. After a pause, the replica first reads its messages (R5.48). */
