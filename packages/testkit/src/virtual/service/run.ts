@@ -24,6 +24,9 @@ import type { AppliedCommand } from './transcript.ts'
 
 export const defaultDurationMs = 60_000
 
+/** Some faults wait for the group, such as a change of the voters. If it is stuck, the run must fail instead of hanging. */
+const faultMsMax = 900_000
+
 /** A plan whose faults are `null` if the seed is to choose them during the run. */
 export interface OpenPlan extends Omit<RunPlan, 'faults'> {
   readonly faults: RunPlan['faults'] | null
@@ -357,6 +360,9 @@ export class Run<S extends AnyService> implements SimulatedRun {
       this.#note(`fault: crash of node ${other}`)
       cluster.kill(other)
     }
+    const cancelTimeout = clock.setTimer(faultMsMax, () => {
+      throw new RunFailure(`The fault '${name}' does not end`, `It has waited for ${faultMsMax / 1000} s`)
+    })
     await cause({
       cluster,
       random,
@@ -366,6 +372,7 @@ export class Run<S extends AnyService> implements SimulatedRun {
       last: (ms) => clock.advance(random.below(this.isHarsh && random.oneIn(3) ? 40_000 : ms)),
       burst: () => this.#burst(),
     })
+    cancelTimeout()
     if (target === 'node' || target === 'ring') await cluster.repair()
     if (name === 'upgrade') this.#upgrade = 'done'
     caused.untilMs = clock.monotonicMs()
