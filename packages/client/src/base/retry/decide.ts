@@ -25,7 +25,7 @@ export interface CallTerms {
 
 export interface RetryState {
   readonly terms: CallTerms
-  /** What has become of a command over all its attempts, if it fails now. */
+  /** The outcome of a command over all its attempts, if it fails now. */
   readonly outcome: Outcome
   readonly route: Route
   readonly stall: Stall

@@ -3,7 +3,7 @@
 import type { AttemptKind } from '../channels/attempt.ts'
 import type { Node } from '../channels/node.ts'
 
-/** What a call does when a node rejects it. */
+/** The next step of a call that a node has rejected. */
 export type Reaction =
   /** All nodes would reject the call, so its caller gets the rejection. */
   | 'return'

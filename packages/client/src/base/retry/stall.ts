@@ -7,7 +7,7 @@
 
 import type { Node } from '../channels/node.ts'
 
-/** What a failed attempt says about the group. */
+/** The evidence of a stall that a failed attempt gives. */
 export type StallSign =
   /** The node has waited for its group in vain, or the attempt was cut short before the node could say so. */
   | 'waiting'

@@ -164,7 +164,7 @@ export function needlessForce(): QuorateError {
   )
 }
 
-/** What a replica knows about why it takes no part in its group. */
+/** The known reasons why a replica takes no part in its group. */
 interface Standing {
   readonly members: readonly Member[]
   readonly obstacle: Obstacle | null
