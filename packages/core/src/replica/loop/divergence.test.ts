@@ -8,10 +8,14 @@ import { MemoryNetwork } from '../../in-process/memory-network.ts'
 import { MemoryDisk } from '../../in-process/memory-storage.ts'
 import { defineMachine } from '../../machine/define/define-machine.ts'
 import { failureOf } from '../cluster.test-support.ts'
+import { TurnClock } from '../open/clock.test-support.ts'
 import { openReplica } from '../open/open-replica.ts'
 import type { Replica } from '../replica.ts'
 
 const test = suite('divergence')
+
+// Replicas compare digests in each new epoch, so a pause of this process must not start one.
+const clock = new TurnClock()
 
 /**
  * A counter with a bug: its commands also add `skew`, which can differ between the replicas. The bug ends after `times`
@@ -52,6 +56,7 @@ async function open(network: MemoryNetwork, nodeid: number, voters = [1, 2, 3]):
     machine,
     group: 'test',
     voters,
+    clock,
     guard: false,
     history: {},
     transport: network.node(nodeid),
@@ -99,7 +104,6 @@ for (const place of [0, 1, 2] as const) {
     onThree(async (nodes, network) => {
       const node = nodes[place]
       const { replica, published, disk } = node
-      // Listens early, because another epoch may begin by itself on a slow host.
       const diverged = replica.once('diverged')
       await skewOnce(node, nodes)
       beginEpoch(network)
@@ -142,7 +146,13 @@ function openWithSkewedThird(network: MemoryNetwork): Promise<Skewed[]> {
     [1, 2, 3].map((nodeid) => {
       const { machine, outside } = skewedCounter()
       outside.skew = nodeid === 3 ? 1 : 0
-      return openReplica({ machine, group: 'test', voters: [1, 2, 3], transport: network.node(nodeid) })
+      return openReplica({
+        machine,
+        group: 'test',
+        voters: [1, 2, 3],
+        transport: network.node(nodeid),
+        clock,
+      })
     }),
   )
 }
