@@ -314,6 +314,13 @@ export const faultsInRounds = {
     becomes: `state.force = null
   state.highestBallotNumber = Math.max(state.highestBallotNumber, state.promised.number) + 1`,
   },
+  'late-voter-rejects-force': {
+    rule: 'R5.30',
+    fault: "The operator's order is reported as rejected if a voter responds late, and is then carried out.",
+    file: 'protocol/round/coordinator.ts',
+    text: ' || awaitsNeededNode(state, round, view)',
+    becomes: '',
+  },
   'old-generation-kept': {
     rule: 'R5.31',
     fault: 'A replica does not give way to a later generation of its group.',

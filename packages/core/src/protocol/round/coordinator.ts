@@ -14,7 +14,7 @@ import { memberKey, type PrepareResponse, type RoundState, type State, type View
 import { ended, firstVoters, nextVoters } from './change.ts'
 import { absentVoters, chooseLog, shownChain } from './choose-log.ts'
 import { chooseTime } from './choose-time.ts'
-import { forcedBase } from './force.ts'
+import { awaitsNeededNode, forcedBase } from './force.ts'
 import { areSiblings, firstGeneration, forcedGeneration } from './generations.ts'
 import { type Attendance, attendanceOf, judgeView, roleIn, votersOf, votingIn } from './primary.ts'
 import { learnUncounted } from './refuse.ts'
@@ -160,7 +160,7 @@ interface Deciding {
 export function decide(state: State): void {
   const { round, view } = state
   if (round === null || view === null || round.install !== null) return
-  const isWaiting = !round.expired || awaitsSiblings(state, round)
+  const isWaiting = !round.expired || awaitsSiblings(state, round) || awaitsNeededNode(state, round, view)
   if (isWaiting && !haveAllResponded(state, round, view)) return
   const responses = countable(state, round, view)
   const group = groupOf(state, round, responses)

@@ -4,7 +4,7 @@ import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { VoterSet } from '../../model/group.ts'
 import type { Install } from '../../wire/messages.ts'
-import { Ensemble, runs } from '../ensemble.test-support.ts'
+import { Ensemble, type Protocol, runs } from '../ensemble.test-support.ts'
 import type { RoundState } from '../state.ts'
 import { testRule } from '../test-rule.test-support.ts'
 
@@ -87,6 +87,43 @@ test('a forced round installs nothing until at least one member has answered', (
   ensemble.pass(1000)
   assert.not(ensemble.actor(1).state.active)
 })
+
+/** Nodes 1 and 2 of five remain, and the disk of one stores nothing for now. */
+function withSlowVoter(slow: number, protocol?: Protocol): Ensemble {
+  const ensemble = Ensemble.running({ voters: [1, 2, 3, 4, 5], protocol }, 1, 2, 3, 4, 5)
+  ensemble.view([1, 2])
+  ensemble.deliver()
+  ensemble.takeTranscript()
+  ensemble.actor(slow).slow = true
+  return ensemble
+}
+
+for (const slow of [1, 2])
+  for (const logOf of [null, slow]) {
+    const title = `node 1 does not reject an order because node ${slow} is late (logOf: ${logOf})`
+    testRule(test, title, 'late-voter-rejects-force', (protocol) => {
+      const ensemble = withSlowVoter(slow, protocol)
+      ensemble.force(1, { missing: [3, 4, 5], logOf })
+      ensemble.pass(200)
+      assert.not.match(`${ensemble.takeTranscript()}`, /1! no-/)
+      ensemble.actor(slow).slow = false
+      ensemble.sync(slow)
+      ensemble.deliver()
+      for (const id of [1, 2]) assert.ok(ensemble.actor(id).state.active)
+    })
+  }
+
+for (const [coordinator, slow] of [
+  [1, 2],
+  [2, 1],
+] as const)
+  test(`node ${coordinator} rejects an order within seconds if node ${slow} never responds`, () => {
+    const ensemble = withSlowVoter(slow)
+    ensemble.force(coordinator, { missing: [3, 4, 5] })
+    ensemble.pass(9000)
+    assert.ok(ensemble.takeTranscript().includes(`${coordinator}! no-quorum: ${slow}`))
+    assert.is(ensemble.actor(coordinator).state.force, null)
+  })
 
 test('a forced round can begin a new group although a voter is missing', () => {
   const ensemble = Ensemble.started({ voters: [1, 2, 3] }, 1, 2)

@@ -3,6 +3,8 @@
 
 import { compareBallots } from '../../model/ballot.ts'
 import { beginning, type Position } from '../../model/entry.ts'
+import { allVoters } from '../../model/group.ts'
+import type { Member } from '../../model/identity.ts'
 import { noTimeOfDay } from '../../model/time-of-day.ts'
 import type { Install } from '../../wire/messages.ts'
 import { forgetDigests } from '../digests.ts'
@@ -10,12 +12,26 @@ import { dropSnapshot } from '../donor.ts'
 import type { Force } from '../input.ts'
 import { Log } from '../log.ts'
 import { notify, type Obstacle } from '../output.ts'
-import type { Claim, State } from '../state.ts'
+import type { Claim, RoundState, State, ViewState } from '../state.ts'
 import { enterGroup, expectVoters, giveUpLog } from '../transitions.ts'
 import { absentVoters, candidatesOf, chooseLog, endOf, lastIndex, type Promised } from './choose-log.ts'
 import type { Attendance } from './primary.ts'
 import { isLater } from './strangers.ts'
 import { dropInstall, dropPartial, leaveEpoch } from './view.ts'
+
+/**
+ * Whether a forced round waits beyond its collection timeout, because it would fail without a node that is late (R5.30).
+ * Each takeover doubles the timeout, so another node that hangs costs only some seconds.
+ */
+export function awaitsNeededNode(state: State, round: RoundState, { members }: ViewState): boolean {
+  const { force, promises, refusals } = round
+  if (force === null) return false
+  const needed = force.logOf === null ? allVoters(state.voters) : [force.logOf]
+  const responded = [...promises.values(), ...refusals.values()].map(({ from }) => from.nodeid)
+  const isLate = ({ nodeid }: Member): boolean =>
+    needed.includes(nodeid) && !force.missing.includes(nodeid) && !responded.includes(nodeid)
+  return state.collectionMs < state.timeouts.collectionMsMax ? members.some(isLate) : isLate(state.self)
+}
 
 /** Returns the end of the log that a forced round takes, or why it fails (R5.30). */
 export function forcedBase(attendance: Attendance, force: Force): Position | Obstacle {
