@@ -102,7 +102,8 @@ test('a user who is not root learns what could not be checked', async () => {
   const user = ['setpriv', '--reuid=65534', '--regid=65534', '--clear-groups', ...capability]
   const finding = await diagnose({ through: [...user, 'env', 'TSX_DISABLE_CACHE=1'] })
   match(finding('daemon'), /^ok: /)
-  for (const check of ['configuration', 'access', 'links']) match(finding(check), /^skipped: .*as root$/)
+  for (const check of ['configuration', 'access', 'links', 'latency'])
+    match(finding(check), /^skipped: .*as root$/)
   match(finding('disk'), /^skipped: .*as root$|is in RAM/)
 })
 
@@ -126,6 +127,15 @@ test('a mistake in corosync.conf, and a key that is missing or public', async ()
   writeFileSync(confPath, text.replace(/crypto_cipher: \w+/, 'crypto_cipher: none'))
   match((await diagnose())('encryption'), /^warning: .*does not encrypt/)
   writeFileSync(confPath, text)
+})
+
+test("Corosync's default slows writes down, and the fix works on all hosts without a restart", async () => {
+  const finding = (await diagnose())('latency')
+  match(finding, /^warning: .* 30 /)
+  const [, line, , reload = 'false'] = finding.split('"')
+  for (const { id } of cluster.nodes) await shell(`sed -i '/^totem {/a ${line}' ${conf}`, id)
+  await shell(reload, 2)
+  await awaitFinding('latency', /^ok: /)
 })
 
 test('the clock is compared with a service that answers', async () => {

@@ -15,7 +15,7 @@ import {
   readLinks,
   readNodeList,
 } from '@quorate/server/internal/commands'
-import { hostPaths, sandboxCommand } from '../cluster/conf.ts'
+import { hostPaths, sandboxCommand, totemSettings } from '../cluster/conf.ts'
 import { listAddresses } from '../cluster/host.ts'
 import {
   checkTimeoutMs,
@@ -57,6 +57,7 @@ async function checkDaemon(isSetUp: boolean, signal: AbortSignal): Promise<Verdi
     daemon,
     access: needsDaemon,
     links: needsDaemon,
+    latency: needsDaemon,
     sandbox: needsDaemon,
   })
   let pid: number | undefined
@@ -85,6 +86,7 @@ async function checkDaemon(isSetUp: boolean, signal: AbortSignal): Promise<Verdi
     daemon: judgeDaemon(result),
     access: unknown === null || isRefused(result) ? await checkAccess(result, signal) : unknown,
     links: unknown ?? (await checkLinks(signal)),
+    latency: unknown ?? (await checkLatency(signal)),
     sandbox: checkSandbox(pid),
   }
 }
@@ -215,6 +217,30 @@ function checkSandbox(pid: number): Verdict {
   return warning(
     `Corosync can write any file, so each user that it admits, such as ${serviceUser}, can become root`,
     `Read ${hostPaths.sandbox}. To use it, run "${sandboxCommand} && systemctl daemon-reload", and restart Corosync`,
+  )
+}
+
+async function checkLatency(signal: AbortSignal): Promise<Verdict> {
+  const totem = await runTool('corosync-cmapctl', ['runtime.config.totem.'], { signal })
+  if (totem.end !== 'succeeded') return skipped(`Corosync does not report its settings: ${readReason(totem)}`)
+  return judgeLatency(totem.output)
+}
+
+/**
+ * Long timeouts cause no warning: they delay only the exclusion of a dead host, and a cluster may need them.
+ *
+ * @param totem the keys `runtime.config.totem.…`, as corosync-cmapctl prints them
+ */
+export function judgeLatency(totem: string): Verdict {
+  const key = 'seqno_unchanged_const'
+  const wanted = totemSettings[key]
+  const value = new RegExp(`\\.${key} \\(u32\\) = (\\d+)`).exec(totem)?.[1]
+  if (value === undefined) return skipped(`Corosync does not report its setting ${key}`)
+  if (Number(value) <= wanted) return ok(`Corosync's token rests between messages (${key} is ${value})`)
+  return warning(
+    `Corosync's token rotates ${value} times after each message (${key}). On hosts with few cores, writes can take several times as long`,
+    `Set "${key}: ${wanted}" in the section totem of corosync.conf on all hosts, increase config_version if there is one, and run "corosync-cfgtool -R". ` +
+      `With pcs, run "pcs cluster config update totem ${key}=${wanted}" instead. On Proxmox, make both edits in /etc/pve/corosync.conf on one host`,
   )
 }
 

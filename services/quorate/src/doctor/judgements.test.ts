@@ -3,7 +3,7 @@
 import { test } from 'uvu'
 import { equal, is } from 'uvu/assert'
 import { judgeGroupClock } from './clocks.ts'
-import { judgeLinks } from './corosync.ts'
+import { judgeLatency, judgeLinks } from './corosync.ts'
 
 test('a second link that is down fails, although the first one works', () => {
   const line = (node: number, link: number, connected: number): string =>
@@ -14,6 +14,13 @@ test('a second link that is down fails, although the first one works', () => {
 
 test('links that Corosync does not report do not count as connected', () => {
   is(judgeLinks('', 1).result, 'skipped')
+})
+
+test('a token that rotates more than once after a message is a warning, and never a failure', () => {
+  const judge = (rotations: number): string =>
+    judgeLatency(`runtime.config.totem.seqno_unchanged_const (u32) = ${rotations}`).result
+  equal([1, 2, 10, 30].map(judge), ['ok', 'warning', 'warning', 'warning'])
+  is(judgeLatency('').result, 'skipped')
 })
 
 test("the clock is judged by that of a node, and by what the group says about the node's", () => {
