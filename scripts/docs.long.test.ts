@@ -2,11 +2,12 @@
 
 import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { type Browser, chromium, type Page } from 'playwright-core'
 import { test } from 'uvu'
 import { equal, match, ok } from 'uvu/assert'
-import { buildSite, findBrokenLinks, html } from './docs/site.ts'
+import { buildSite, findBrokenLinks, html, serveSite } from './docs/site.ts'
 import { temporaryFolder } from './temporary-folder.ts'
 
 test('a link to a missing page or heading is broken', () => {
@@ -17,6 +18,19 @@ test('a link to a missing page or heading is broken', () => {
     findBrokenLinks(folder).map((line) => line.split(' ')[3]),
     ['#bottom,', '/gone.html,'],
   )
+})
+
+test('the site is served only to this host', async () => {
+  const folder = temporaryFolder('site')
+  writeFileSync(join(folder, 'index.html'), 'Welcome')
+  const server = await serveSite(folder)
+  try {
+    const { address, port } = server.httpServer.address() as AddressInfo
+    equal(address, '127.0.0.1')
+    equal(await (await fetch(`http://${address}:${port}/`)).text(), 'Welcome')
+  } finally {
+    await server.close()
+  }
 })
 
 test('the site builds, with the API reference and the linked sources', async () => {

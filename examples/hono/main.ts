@@ -35,7 +35,9 @@ app.post('/report', async (c) => {
   await sleep(200, null, { signal: lock.signal }) // Stands for work that must not run twice concurrently.
   return c.json({ fencingToken: lock.token })
 })
-await using _server = serve({ fetch: app.fetch, port: 3000 }, () => console.log('The shop is at port 3000'))
+await using _server = serve({ fetch: app.fetch, hostname: '127.0.0.1', port: 3000 }, () =>
+  console.log('The shop is at port 3000'),
+)
 
 const stopping = new AbortController()
 for (const name of ['SIGTERM', 'SIGINT']) process.on(name, () => stopping.abort())

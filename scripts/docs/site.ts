@@ -2,12 +2,13 @@
 
 import { readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
+import { type PreviewServer, preview } from 'vite'
 import { root } from '../root.ts'
 import { run, tool } from '../tools.ts'
 import { writePages } from './pages.ts'
 
-export const site: string = join(root, 'docs/site')
-export const siteTool = (name: string): string => join(site, 'node_modules/.bin', name)
+const site = join(root, 'docs/site')
+const siteTool = (name: string): string => join(site, 'node_modules/.bin', name)
 
 /** Folder of the finished site. */
 export const html: string = join(site, 'dist/html')
@@ -30,6 +31,10 @@ export async function buildSite(report: (step: string) => void): Promise<void> {
   const broken = findBrokenLinks(html)
   if (broken.length > 0) throw new Error(broken.join('\n'))
 }
+
+/** Serves a built site to this host only. `vitepress preview` would listen on all interfaces. */
+export const serveSite = (folder: string): Promise<PreviewServer> =>
+  preview({ configFile: false, appType: 'mpa', build: { outDir: folder }, preview: { host: '127.0.0.1' } })
 
 /** Checks all links between the HTML files of a folder. VitePress checks neither anchors nor its menus. */
 export function findBrokenLinks(folder: string): string[] {
