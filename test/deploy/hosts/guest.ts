@@ -1,9 +1,10 @@
 // The package and a user's service as guests on two hosts that pcs manages.
 
 import { equal, is, match, not } from 'uvu/assert'
+import { sandboxCommand } from '../../../services/quorate/src/cluster/conf.ts'
 import { waitUntil } from '../../support/wait-until.ts'
 import { checkFails, copyNotes, notesSettings, untilNotesReady, untilOutput } from './notes.ts'
-import { bootPcsCluster, cluster, host, hostSuite, hosts, runCase, untilReady } from './set-up.ts'
+import { bootPcsCluster, caseOf, cluster, host, hostSuite, hosts, runCase, untilReady } from './set-up.ts'
 
 const test = hostSuite('guest')
 
@@ -26,6 +27,7 @@ test('the package says that it gets the file access of root', async () => {
     )
   await untilReady()
   match(`${printed}`, /user quorate can become root/)
+  match(`${printed}`, sandboxCommand.replace(' && ', '\n    '))
 })
 
 test('so does `install`, which then changes nothing without a flag', async () => {
@@ -126,6 +128,17 @@ test('the usual recovery commands harm neither Corosync nor the services', async
   await untilReady()
   await untilNotesReady(1)
   equal(await readPids(), before)
+})
+
+test('the steps of deploy.md for an existing cluster confine Corosync, and let its token rest', async () => {
+  const before = await doctor(1)
+  match(before, /^warning +sandbox /m)
+  match(before, /^warning +latency /m)
+  match(before, `"${caseOf('latency')[0]?.text.trim()}"`)
+  await runCase('sandbox')
+  await runCase('latency')
+  await untilReady()
+  for (const id of [1, 2]) await untilOutput(id, 'quorate doctor', /^ok +latency .*\nok +sandbox /m)
 })
 
 test.run()
