@@ -18,7 +18,7 @@ const columns = [
   ['p99', '99 of 100 commands submitted at the node took at most this long'],
   ['Open', 'Commands submitted at the node that have no response yet'],
   ['Memory', 'Memory of the process'],
-  ['Up', 'Time since the start of the process'],
+  ['Up', 'Time since the start of the node'],
   ['Version', 'Version of the build, and of the replicated machine'],
 ] as const
 
@@ -84,7 +84,7 @@ function Row({
     latencyMs === null ? '–' : latency(latencyMs.p99),
     number(node.openCommands),
     bytes(node.memoryBytes),
-    state === 'silent' ? '–' : <Since ms={node.startedMs} />,
+    <Since ms={node.startedMs} />,
     version === null ? `${machineVersion}` : `${version} / ${machineVersion}`,
   ]
   return (
@@ -111,10 +111,10 @@ function Row({
         )}
         {!isRestricted.value && <DrainButton node={node} />}
       </th>
-      {/* A node that has never reported has no values. */}
-      {cells.slice(0, heardMs === null ? 1 : cells.length).map((cell, place) => (
+      {/* The last report of a silent node is no longer true. */}
+      {cells.map((cell, place) => (
         <td key={columns[place + 1]?.[0]} data-label={columns[place + 1]?.[0]}>
-          {cell}
+          {state === 'silent' && place > 0 ? '–' : cell}
         </td>
       ))}
     </tr>

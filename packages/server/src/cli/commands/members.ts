@@ -149,7 +149,7 @@ function listText({ nodes, leader, voters, quorum }: Status): string {
     node.name ?? '-',
     node.node === leader ? `${node.role}, leader` : node.role,
     stateText(node, { quorum }),
-    node.reaches.join(' '),
+    node.state === 'silent' ? '-' : node.reaches.join(' '),
     node.version ?? formatVersion(node),
     node.url ?? '-',
   ])

@@ -49,8 +49,8 @@ function loadText(status: Status, shell: Shell): string {
 }
 
 function valuesOf(node: NodeReport): string[] {
-  // A node that has never reported has no values.
-  if (node.heardMs === null) return ['-', '-', '-', '-', '-']
+  // The last report of a silent node is no longer true.
+  if (node.state === 'silent') return ['-', '-', '-', '-', '-']
   return [
     `${node.applied}`,
     `${node.commitsPerSecond}`,
