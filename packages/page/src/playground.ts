@@ -6,7 +6,9 @@ export interface PlaygroundEntry {
   /** Running hash of the log up to this entry. */
   readonly chain: number
   readonly isCommitted: boolean
-  /** Name of the first command, such as `store/put`, or the kind of the entry. */
+  /** True if no user has caused the entry, as with the renewal of a session. The page does not list it. */
+  readonly isHousekeeping: boolean
+  /** Name of a command, such as `store/put`, or the kind of the entry. */
   readonly name: string
   /** As in the watch `admin/log`. */
   readonly input: unknown
@@ -54,7 +56,7 @@ export interface PlaygroundNode {
 /** A step of the guided tour. */
 export interface PlaygroundStep {
   readonly title: string
-  /** One sentence on what has happened; `null` until the step has finished. */
+  /** A short report on what has happened; `null` until the step has finished. */
   readonly outcome: string | null
 }
 

@@ -40,6 +40,8 @@ test('locks, runs and membership changes are named', () => {
     { lock: 'b', mode: 'shared' },
   ]
   is(format('locks', 'acquire', { session: 'ann:1', id: '1', wants }), 'acquire a, b (shared) by ann:1')
+  is(format('locks', 'keepAlive', [`ann:${'bc43'.repeat(8)}`, 'bob:1']), 'keepAlive ann:bc43…, bob:1')
+  is(format('locks', 'closeSession', `ann:${'bc43'.repeat(8)}`), 'closeSession ann:bc43…')
   const ended = [
     { run: 7, job: 'backup', spec: {} },
     { status: 'done', result: { ok: false } },

@@ -17,7 +17,7 @@ export function formatEntryLine({
   const given = untag(input)
   const format = formats.get(kind === 'membership' || kind === 'effect' ? kind : `${service} ${name}`)
   const { code, message } = read(untag(detail))
-  const line = join(name, format?.(read(given)) || flatten(given))
+  const line = join(name, format?.(read(given), given) || flatten(given))
   return (outcome === 'done' ? line : `${line} (${outcome}: ${code ?? message})`).replace(/\s+/g, ' ')
 }
 
@@ -88,8 +88,11 @@ const showRequest = ({ id, session }: Fields): string =>
   join(label('request', id), label('of', showSession(session)))
 const showJob = (input: Fields): string => join(input['name'], showAuthor(input))
 
+/** @param whole the input itself, for commands that take no object */
+type Format = (input: Fields, whole: unknown) => string
+
 /** By service and name, or by kind. All other records show their fields. */
-const formats = new Map<string, (input: Fields) => string>(
+const formats = new Map<string, Format>(
   Object.entries({
     membership: ({ joined, left, members }) =>
       [
@@ -120,7 +123,8 @@ const formats = new Map<string, (input: Fields) => string>(
         list(wants).map(({ lock, mode }) => join(lock, mode !== 'exclusive' && mode && `(${show(mode)})`)),
         label('by', showSession(session)),
       ),
-    'locks keepAlive': ({ session }) => showSession(session),
+    'locks keepAlive': (sessions) => Object.values(sessions).map(showSession).join(', '),
+    'locks closeSession': (_, session) => showSession(session),
     'locks release': showRequest,
     'locks giveUp': showRequest,
     'locks proclaim': (input) => join(input['value'], 'for', showRequest(input)),
@@ -143,5 +147,5 @@ const formats = new Map<string, (input: Fields) => string>(
           list(output).map(({ run }) => run),
         ),
       ),
-  } satisfies Record<string, (input: Fields) => string>),
+  } satisfies Record<string, Format>),
 )

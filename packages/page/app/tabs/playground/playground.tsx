@@ -62,6 +62,11 @@ export function Playground(): JSX.Element | null {
       </p>
     )
   const last = Math.max(0, ...state.nodes.map(({ report }) => report?.entries.at(-1)?.index ?? 0))
+  const longest = state.nodes.find(({ report }) => report?.entries.at(-1)?.index === last)
+  const indexes = (longest?.report?.entries ?? [])
+    .flatMap(({ index, isHousekeeping }) => (isHousekeeping ? [] : [index]))
+    .slice(-rowsMax)
+    .reverse()
   const hasMajority = state.nodes.filter(({ report, isIsolated }) => report && !isIsolated).length > 1
   return (
     <div class="playground">
@@ -86,11 +91,15 @@ export function Playground(): JSX.Element | null {
             key={each.node}
             {...each}
             last={last}
+            indexes={indexes}
             hasMajority={hasMajority}
             agreement={state.agreement}
           />
         ))}
       </div>
+      <p class="hint">
+        The logs skip housekeeping, such as renewals of sessions. A digest is a hash of a node's whole state.
+      </p>
       <CmapForm nodes={state.nodes} />
     </div>
   )
@@ -152,12 +161,14 @@ const labels: Readonly<Record<string, string>> = { ring: 'confchg', settings: 'C
 
 function NodeColumn({
   last,
+  indexes,
   agreement,
   hasMajority,
   ...own
 }: PlaygroundNode &
   Pick<PlaygroundState, 'agreement'> & {
     readonly last: number
+    readonly indexes: readonly number[]
     readonly hasMajority: boolean
   }): JSX.Element {
   const { node, process, isIsolated, report } = own
@@ -173,7 +184,6 @@ function NodeColumn({
       {action}
     </button>
   )
-  const indexes = Array.from({ length: Math.min(rowsMax, last) }, (_, place) => last - place)
   const behind = last - (report?.entries.at(-1)?.index ?? report?.applied ?? 0)
   return (
     <section class={`panel node ${level}`} aria-label={`Node ${node}`}>
@@ -213,7 +223,7 @@ function NodeColumn({
           .reverse()
           .map(({ id, kind, message }) => (
             <li key={id}>
-              <span class={`kind ${kind}`}>{labels[kind] ?? kind}</span> {message}
+              <span class="kind">{labels[kind] ?? kind}</span> {message}
             </li>
           ))}
       </ol>

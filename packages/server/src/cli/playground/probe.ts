@@ -6,7 +6,8 @@ import { asJson } from '@quorate/core/internal/tools'
 import type { PlaygroundEntry, PlaygroundReport } from '@quorate/page'
 import type { NodeOptions, OpenNode } from '../../node/node.ts'
 
-const entriesMax = 12
+/** The page lists ten entries, and skips the housekeeping between them. */
+const entriesMax = 50
 const inputLengthMax = 1_000
 const eventsMax = 8
 const eventKinds = ['ring', 'round', 'transfer', 'settings']
@@ -91,25 +92,31 @@ function createDelay(): (delayMs: number, task: () => void) => Promise<void> {
   }
 }
 
-/** Descriptions of the framework's own commands, for newcomers. */
+/** Descriptions of those of the framework's own commands that a user causes. */
 const ownCommands: Readonly<Record<string, string>> = {
-  $offer: 'a node is ready for work',
-  $settle: 'an effect has finished',
-  $report: 'a node reports its limits',
   $drain: 'a node drains or resumes',
-  $metadata: 'a URL, token or setting is stored',
   $settings: 'settings change',
-  $cron: 'next times of a schedule',
 }
 
-function describeEntry({ type, nodeids, commands, ...position }: InspectedEntry): PlaygroundEntry {
-  const { name, input } =
-    commands[0] ?? (type === 'view' ? { name: 'new epoch of nodes', input: nodeids } : { name: type })
+/** Commands that the built-in services submit without a user's action. */
+const routineCommands = ['locks/keepAlive', 'store/keepAlive', 'jobs/announce', 'jobs/report']
+
+const isHousekeeping = (name: string): boolean =>
+  name.startsWith('$') ? !(name in ownCommands) : routineCommands.includes(name)
+
+/** Describes an entry by its first command that is not housekeeping. */
+export function describeEntry({ type, nodeids, commands, ...position }: InspectedEntry): PlaygroundEntry {
+  const subject =
+    type === 'view'
+      ? { name: 'new epoch of nodes', input: nodeids }
+      : commands.find(({ name }) => !isHousekeeping(name))
+  const { name, input } = subject ?? { name: type }
   // The inputs of the framework's own commands may contain secrets.
   const isShown = !name.startsWith('$') && input !== undefined
   return {
     ...position,
-    name: ownCommands[name] ?? name,
+    isHousekeeping: subject === undefined,
+    name: name.replace(/\$\w+$/, (own) => ownCommands[own] ?? own),
     input: isShown ? asJson(input, inputLengthMax) : null,
     count: commands.length,
   }
