@@ -1,5 +1,6 @@
 // The guided tour of the playground, which `npm start -- --once` prints. Visitors may cause faults between the steps,
-// so each step first restores what it needs.
+// so each step first restores what it needs. An outcome stays on the page while the sample load continues, so it
+// must not name a current index or digest.
 
 import { addAbortListener } from 'node:events'
 import { StoreClient } from '@quorate/client'
@@ -24,7 +25,7 @@ async function write(playground: Playground): Promise<string> {
   await playground.until('all nodes have committed the write', (reports) =>
     reports.every((each) => each?.entries.some((entry) => entry.isCommitted && entry.chain === chain)),
   )
-  return `The write to node 1 was delivered to all three nodes as entry ${index}, and committed once a majority had it on disk.`
+  return `Node 1 received "put greeting = Hello". It was delivered to all three nodes as entry ${index}, and committed once a majority had it on disk.`
 }
 
 async function isolate(playground: Playground): Promise<string> {
@@ -32,14 +33,11 @@ async function isolate(playground: Playground): Promise<string> {
   await playground.act('isolate', 3)
   await playground.until('node 3 has lost its majority', ([, , third]) => !third?.isPrimary)
   for (const count of [1, 2, 3]) await put(playground, 'missed', `${count}`)
-  return playground.until('node 3 is behind', ([first, , third]) => {
-    const ahead = first?.applied ?? 0
-    const behind = third?.applied ?? 0
-    return (
-      ahead > behind &&
-      `Nodes 1 and 2 are a majority and have reached entry ${ahead}, while node 3 is stuck at entry ${behind} and rejects writes.`
-    )
-  })
+  await playground.until(
+    'node 3 is behind',
+    ([first, , third]) => (first?.applied ?? 0) > (third?.applied ?? 0),
+  )
+  return 'Nodes 1 and 2 are a majority and keep committing. Node 3 is alone, so it rejects writes and falls behind.'
 }
 
 async function wipe(playground: Playground): Promise<string> {
@@ -52,8 +50,7 @@ async function wipe(playground: Playground): Promise<string> {
   )
   await playground.act('wipe', 3)
   await put(playground, 'missed', 'everything')
-  const applied = await playground.until('node 1 reports', ([first]) => first?.applied)
-  return `Node 3 has lost its process and its disk, but nodes 1 and 2 still have all ${applied} entries and keep committing.`
+  return 'Node 3 has lost its process and its disk, but nodes 1 and 2 still have all data and keep committing.'
 }
 
 async function restart(playground: Playground): Promise<string> {
@@ -69,7 +66,7 @@ async function restart(playground: Playground): Promise<string> {
       agreement &&
       first?.events.some(({ message }) => message === transfer?.message) &&
       bytes !== undefined &&
-      `A totem confchg announced node 3, a round chose one log, node ${donor} sent ${formatBytes(Number(bytes))}, and now all three have the digest ${agreement.digest}.`
+      `Corosync announced node 3 (confchg), the nodes chose one log (round), and node ${donor} sent ${formatBytes(Number(bytes))} (transfer). All three digests are equal again.`
     )
   })
 }
@@ -83,7 +80,7 @@ async function configure(playground: Playground): Promise<string> {
   await playground.until('all nodes use the new value', (reports) =>
     reports.every((each) => each?.settings[key] === value),
   )
-  return `${key} changed in the CMAP of node 2 only, passed through the log, and is now ${value} on all three nodes.`
+  return `CMAP is Corosync's configuration on each host. ${key} changed on node 2 only, passed through the log, and is now ${value} on all three nodes.`
 }
 
 export const tour: readonly TourStep[] = [
