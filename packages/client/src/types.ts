@@ -1253,7 +1253,7 @@ export interface NodeReport {
   readonly openCommands: number
   /** Memory of the process. */
   readonly memoryBytes: number
-  /** Start of the process, in milliseconds since 1970. */
+  /** Start of the node, in milliseconds since 1970. */
   readonly startedMs: number
   /** `url`, and then the same URL on each other link of Corosync, if its host is a link's address. */
   readonly urls: readonly string[]

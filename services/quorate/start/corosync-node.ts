@@ -14,7 +14,7 @@ import { service } from '../src/serve.ts'
 process.on('SIGINT', () => {})
 process.on('disconnect', () => process.exit())
 
-const [nodeid, path = '', advertise, pageUrl] = process.argv.slice(2)
+const [nodeid, path = '', advertise, playgroundUrl] = process.argv.slice(2)
 const probe = new Probe()
 const node = await openNode(service, {
   group: 'quorate',
@@ -23,7 +23,7 @@ const node = await openNode(service, {
   insecure: true,
   log: null,
   advertise,
-  pageUrl: pageUrl || undefined,
+  playgroundUrl: playgroundUrl || undefined,
   ...probe.options(Number(nodeid), cpgTransport(), await openStorage({ path })),
 })
 

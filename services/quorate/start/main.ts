@@ -68,14 +68,14 @@ const cli = createCli(
     if (unavailable !== null) throw new Error(`Cannot start a Corosync cluster: ${unavailable}`)
     phraseForCli()
     const signal = interruption()
-    const openStage = (pageUrl?: string): Promise<Stage> =>
+    const openStage = (playgroundUrl?: string): Promise<Stage> =>
       corosync
-        ? openCorosyncStage(port, pageUrl)
+        ? openCorosyncStage(port, playgroundUrl)
         : openMemoryStage(service, {
             group: 'quorate',
             prefix: 'quorate.',
             port,
-            pageUrl,
+            playgroundUrl,
             log: null,
             showsBugs: true,
           })

@@ -54,7 +54,7 @@ class NodeProcess {
  * @param port port of the first node; 0 stands for any free ones
  * @throws {Error} no cluster can be started here, or a port is in use. Nothing is left running then
  */
-export async function openCorosyncStage(port: number, pageUrl = ''): Promise<Stage> {
+export async function openCorosyncStage(port: number, playgroundUrl = ''): Promise<Stage> {
   const cluster = await CorosyncCluster.start({ nodes: nodeids.length })
   const processes = new Map<number, NodeProcess>()
   const ports = new Map(nodeids.map((node) => [node, port && port + node - 1]))
@@ -65,7 +65,7 @@ export async function openCorosyncStage(port: number, pageUrl = ''): Promise<Sta
     const listener = createServer((socket) => socket.destroy())
     ports.set(node, await listen(listener, ports.get(node) ?? 0))
     try {
-      const args = [...process.execArgv, nodeScript, `${node}`, dataDirectory, url(node), pageUrl]
+      const args = [...process.execArgv, nodeScript, `${node}`, dataDirectory, url(node), playgroundUrl]
       const started = new NodeProcess(
         cluster.node(node).spawn(process.execPath, args, { stdio: ['ignore', 'inherit', 'inherit', 'ipc'] }),
       )

@@ -27,6 +27,7 @@ import { findDifferentSettings } from '../admin/settings/differences.ts'
 import { readValue } from '../admin/settings/fields.ts'
 import { Settings } from '../admin/settings/settings.ts'
 import { GroupStatus } from '../admin/status/group-status.ts'
+import { adaptToPlayground } from '../admin/status/in-playground.ts'
 import { watchMemory } from '../admin/status/memory.ts'
 import { nameNodes } from '../admin/status/operator-messages.ts'
 import { recordReplica } from '../admin/status/replica-events.ts'
@@ -224,6 +225,7 @@ async function open<M extends Machine>(
   const status = keep(new GroupStatus(replica, machine, build, listNodes, timeline, options.stats))
   measureLinks(metrics, () => status.ring.links)
   status.name = options.name ?? null
+  if (options.playgroundUrl !== undefined) status.adaptProblems = adaptToPlayground
   const endReport = recordReplica(replica, timeline, status)
   const settings: Settings = keep(
     new Settings({

@@ -20,6 +20,8 @@ const harm = `root's commands cannot fail over, and "quorate force" cannot ask f
 export async function checkPeers({ node: self, nodes: all }: Status, nodes: Nodes): Promise<Verdict> {
   const others = all.filter(({ node, state }) => node !== self && state !== 'silent')
   if (others.length === 0) return skipped('No other node is present')
+  if (others.every(({ url }) => url?.startsWith('http://127.0.0.1:')))
+    return skipped('All nodes run on one host, as in the playground')
   const closed = others.find(({ url }) => !url?.startsWith('https:'))
   if (closed !== undefined)
     return warning(`Node ${closed.node} offers no TLS to other hosts, so ${harm}`, 'Run "quorate tls enable"')

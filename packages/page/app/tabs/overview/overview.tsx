@@ -2,7 +2,7 @@
 
 import type { Status } from '@quorate/client'
 import type { JSX } from 'preact'
-import { status } from '../../group/group.ts'
+import { playgroundUrls, status } from '../../group/group.ts'
 import { number } from '../../shared/format.ts'
 import { Problems } from '../../shared/problems.tsx'
 import { Charts } from './charts.tsx'
@@ -22,6 +22,9 @@ export function Overview(): JSX.Element | null {
       <section class="panel nodes" aria-label="Nodes">
         <NodeList status={report} />
         <Facts status={report} />
+        {playgroundUrls.length > 0 && (
+          <p class="hint">While the tab Playground is open in slow motion, each write takes half a second.</p>
+        )}
       </section>
       <ServiceTiles />
       <Charts />

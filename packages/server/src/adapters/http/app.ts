@@ -57,8 +57,11 @@ export interface AccessOptions extends EndpointOptions {
   readonly insecure?: boolean | undefined
   /** Further host names by which clients reach this node. Web pages on these hosts may use it. Default: none. */
   readonly allowedHosts?: readonly string[]
-  /** URL of a page that may use this node, although no node serves it. Default: none. */
-  readonly pageUrl?: string | undefined
+  /**
+   * URL of the playground that runs this node. Its page may use the node, and its slow motion is not reported as a
+   * problem. Default: none.
+   */
+  readonly playgroundUrl?: string | undefined
   /** How long a client may leave a response unread before it is disconnected, in milliseconds. Default: 60,000. */
   readonly unreadMs?: number
   /** True: clients get the message and the stack of a bug in the service. Only for development. Default: false. */
@@ -101,7 +104,7 @@ export async function openApp(node: ServiceNode, options: AppOptions): Promise<H
     checkEncrypted(raw.socket, endpoint)
     done()
   })
-  const names = { hosts: allowedHosts, urls: () => status.urls.concat(options.pageUrl ?? []) }
+  const names = { hosts: allowedHosts, urls: () => status.urls.concat(options.playgroundUrl ?? []) }
   await allowOwnPages(app, names)
   authenticate(app, admission, names)
   enforcePrefixes(app)

@@ -55,6 +55,10 @@ export class GroupStatus {
   settings: Report['settings'] = null
   /** See `ServiceNode.hasMajority`. */
   hasMajority = (): boolean => this.#replica.status.primary
+  /** Adapts the problems to where the node runs, before they are shown, logged or sent. */
+  adaptProblems = (problems: Problem[]): Problem[] => problems
+  /** Not the start of the process, which survives the crash of a node in the playground. */
+  readonly #startedMs = Date.now()
   readonly #replica: Replica
   readonly #machine: Machine
   readonly #version: string | null
@@ -180,9 +184,8 @@ export class GroupStatus {
       unreachable: this.ring.unreachable,
       instability: this.ring.instability,
     }
-    const problems = [...findGroupProblems(status, observations), ...this.problems.ofGroup(prefixes)].sort(
-      worstFirst,
-    )
+    const found = [...findGroupProblems(status, observations), ...this.problems.ofGroup(prefixes)]
+    const problems = this.adaptProblems(found).sort(worstFirst)
     return { ...status, problems, standing: sumUp(problems, status.nodes) }
   }
 
@@ -290,7 +293,7 @@ export class GroupStatus {
       version: this.#version,
       role,
       state: isBehind ? 'catching-up' : primary ? 'ready' : 'no-quorum',
-      problems: [...findNodeProblems(status), ...this.problems.ofNode].sort(worstFirst),
+      problems: this.adaptProblems([...findNodeProblems(status), ...this.problems.ofNode]).sort(worstFirst),
       nodeList: listed.length === 0 ? null : listed.sort((a, b) => a - b),
       settings: this.settings,
       applied,
@@ -300,7 +303,7 @@ export class GroupStatus {
       latencyMs: this.load.latencyMs,
       openCommands: pending.commands,
       memoryBytes: readMemoryBytes(),
-      startedMs: Math.round(performance.timeOrigin),
+      startedMs: this.#startedMs,
     }
   }
 }

@@ -74,7 +74,7 @@ export const report = z.object({
     .describe('Recent latency of the commands submitted at this node, including those that failed'),
   openCommands: count.describe('Commands submitted at this node that have no response yet'),
   memoryBytes: count.describe('Memory of the process'),
-  startedMs: count.max(dateMsMax).describe('Start of the process, in milliseconds since 1970'),
+  startedMs: count.max(dateMsMax).describe('Start of the node, in milliseconds since 1970'),
 })
 
 export type Report = z.infer<typeof report>

@@ -14,7 +14,7 @@ import { openMemoryStage } from './stage.ts'
 const test = suite('playground')
 const stop = new AbortController()
 let served: Promise<void>
-let [pageUrl, token, urls] = ['', '', [] as readonly string[]]
+let [playgroundUrl, token, urls] = ['', '', [] as readonly string[]]
 
 test.before(
   () =>
@@ -24,8 +24,8 @@ test.before(
         log: pino({ enabled: false }),
         signal: stop.signal,
         openStage(url) {
-          pageUrl = url
-          const options = { log: null, pageUrl, limits: { deadlineMs: 60_000 } }
+          playgroundUrl = url
+          const options = { log: null, playgroundUrl, limits: { deadlineMs: 60_000 } }
           return openMemoryStage(counterService, options)
         },
         async load(...started) {
@@ -49,12 +49,15 @@ const json = (body: object) => ({
 
 async function act(action: string, ...nodes: readonly number[]): Promise<void> {
   for (const node of nodes)
-    is((await fetch(`${pageUrl}/playground/nodes/${node}/${action}?token=${token}`, json({}))).status, 200)
+    is(
+      (await fetch(`${playgroundUrl}/playground/nodes/${node}/${action}?token=${token}`, json({}))).status,
+      200,
+    )
 }
 
 /** Follows the events in slow motion, and returns the first state that is wanted. */
 async function readUntil(isWanted: (state: PlaygroundState) => unknown): Promise<PlaygroundState> {
-  const { body } = await fetch(`${pageUrl}/playground/events?token=${token}&slow=true`)
+  const { body } = await fetch(`${playgroundUrl}/playground/events?token=${token}&slow=true`)
   let text = ''
   for await (const part of body?.pipeThrough(new TextDecoderStream()) ?? []) {
     const lines = (text + part).split('\n')
@@ -77,7 +80,7 @@ test('a node has no route that causes a fault, not even for an operator', async 
 test('every route of the playground needs its token', async () => {
   for (const path of paths)
     for (const query of ['', `?token=${'x'.repeat(token.length)}`])
-      is((await fetch(`${pageUrl}/playground/${path}${query}`, requestOf(path))).status, 401, path)
+      is((await fetch(`${playgroundUrl}/playground/${path}${query}`, requestOf(path))).status, 401, path)
 })
 
 test('an entry is delivered to all nodes in the same place, and committed later', async () => {
@@ -102,7 +105,7 @@ test('the state survives a crash of all nodes, and a second disk cannot be wiped
   const before = (await (await fetch(`${urls[0]}/value`)).json()) as { value: number }
   ok(before.value > 0)
   await act('wipe', 3)
-  const second = await fetch(`${pageUrl}/playground/nodes/2/wipe?token=${token}`, json({}))
+  const second = await fetch(`${playgroundUrl}/playground/nodes/2/wipe?token=${token}`, json({}))
   is(second.status, 409)
   await act('crash', 1, 2)
   await readUntil(
@@ -118,7 +121,7 @@ test('a node whose port is taken stays crashed, and starts once the port is free
   await act('crash', 3)
   const other = createServer().listen(Number(new URL(`${urls[2]}`).port), '127.0.0.1')
   await once(other, 'listening')
-  const { status } = await fetch(`${pageUrl}/playground/nodes/3/restart?token=${token}`, json({}))
+  const { status } = await fetch(`${playgroundUrl}/playground/nodes/3/restart?token=${token}`, json({}))
   await once(other.close(), 'close')
   is(status, 500)
   await act('restart', 3)

@@ -14,7 +14,7 @@ export type Action = (typeof actions)[number]
 /** A step of a guided tour. */
 export interface TourStep {
   readonly title: string
-  /** Acts, and waits for the effect. Returns one sentence on what has happened. */
+  /** Acts, and waits for the effect. Returns a short report on what has happened. */
   run(playground: Playground): Promise<string>
 }
 

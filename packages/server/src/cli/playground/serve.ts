@@ -19,7 +19,7 @@ import type { Stage } from './stage.ts'
 
 export interface PlaygroundOptions {
   /** Starts the nodes. They must accept requests from the page at this URL. */
-  openStage(pageUrl: string): Promise<Stage>
+  openStage(playgroundUrl: string): Promise<Stage>
   /** Port of the first node. The playground listens on 127.0.0.1, after the three nodes. 0 stands for any free port. */
   readonly port: number
   readonly log: Logger
@@ -51,8 +51,8 @@ export async function servePlayground(options: PlaygroundOptions): Promise<void>
   addRoutes(app, token, () => playground as Playground)
   try {
     await app.ready()
-    const pageUrl = `http://127.0.0.1:${await listen(app.server, port && port + nodeids.length)}`
-    playground = new Playground(await options.openStage(pageUrl), tour, signal)
+    const playgroundUrl = `http://127.0.0.1:${await listen(app.server, port && port + nodeids.length)}`
+    playground = new Playground(await options.openStage(playgroundUrl), tour, signal)
     await playground.stage.addToken(token).catch((cause: RequestError) => {
       if (cause.code !== 'credential-in-use') throw cause
       throw new Error(
@@ -66,7 +66,7 @@ export async function servePlayground(options: PlaygroundOptions): Promise<void>
     if (commands.length > 0)
       log.info(`Try these commands in another terminal:\n\n  ${commands.join('\n  ')}\n`)
     log.info(
-      `Open ${pageUrl}/#token=${token} in a browser. Press Ctrl-C to stop these nodes, which then ${savedToken ? 'keep' : 'lose'} their data`,
+      `Open ${playgroundUrl}/#token=${token} in a browser. Press Ctrl-C to stop these nodes, which then ${savedToken ? 'keep' : 'lose'} their data`,
     )
     await Promise.all([load?.(urls, token, signal), signal.aborted || once(signal, 'abort')])
   } finally {

@@ -45,8 +45,8 @@ export async function runInPlayground<M extends Machine>(
   const urls = sockets === null ? [] : nodeids.map(sockets.pathOf).map(socketUrl)
   const saved = storage === undefined ? null : new SavedData(storage, group, service.machine, log)
   await servePlayground({
-    openStage(pageUrl) {
-      const open = (disks?: Disks) => openMemoryStage(service, { ...nodes, pageUrl }, disks)
+    openStage(playgroundUrl) {
+      const open = (disks?: Disks) => openMemoryStage(service, { ...nodes, playgroundUrl }, disks)
       return saved?.openStage(open) ?? open()
     },
     savedToken: saved?.token,
