@@ -146,7 +146,8 @@ export class Admission {
       const isDeliberate = presented.kind === 'token'
       return note(socket, this.#watched({ identity, credential: presented.sha256, isDeliberate, checkAgain }))
     }
-    if (insecure && !mayBeUser) return note(socket, { identity: anybody, isDeliberate: false, ...lasting })
+    if (insecure && !mayBeUser && (isCurrent || !mayHaveMissed(node, token)))
+      return note(socket, { identity: anybody, isDeliberate: false, ...lasting })
     if (presented !== null) throw deny(node, presented, isCurrent)
     throw unauthorized('This request needs an access token. In HTTP, send it as Authorization: Bearer TOKEN')
   }
@@ -195,6 +196,10 @@ function note(socket: Socket, admitted: Admitted): Admitted {
 /** A node that is cut off does not know the newest tokens, and no node knows those that were revoked. */
 const isGroupToken = ({ identities }: AdmissionHost, token: string): boolean =>
   token.startsWith(tokenPrefix) || identities.find('token', hashToken(token)) !== undefined
+
+/** A node that is behind may not know a valid token yet. As `anybody`, its holder would lose its sessions. */
+const mayHaveMissed = ({ identities }: AdmissionHost, token = ''): boolean =>
+  token.startsWith(tokenPrefix) && identities.find('token', hashToken(token)) === undefined
 
 /** Reads the header `Authorization`. etcd's clients leave out the word `Bearer`. */
 export const readToken = (header: string | undefined): string | undefined =>
