@@ -23,7 +23,11 @@ let nodes: [Remote<never>, Remote<never>, Remote<never>]
 
 async function start(nodeid: number): Promise<Remote<never>> {
   // The node that takes the commands has the largest heap, so that its own limit would not protect the others.
-  const heap = [`--max-old-space-size=${nodeid === 1 ? 1024 : 256}`, '--max-semi-space-size=16']
+  const heap = [
+    `--max-old-space-size=${nodeid === 1 ? 1024 : 256}`,
+    '--max-semi-space-size=16',
+    '--no-memory-reducer',
+  ]
   const node = await Remote.start<never>(cluster.node(nodeid), 'full-node', heap)
   await node.call('open', join(folder, `${nodeid}`))
   return node

@@ -60,7 +60,7 @@ build=${paths.build}
 # The previous build installs itself, because the current one may crash.
 [ "$1" != rollback ] || [ ! -e ${paths.previous} ] || build=${paths.previous}
 [ "$1" != rollback ] || [ ! -e ${paths.replaced} ] || build=${paths.replaced}
-exec "$node" --max-semi-space-size=16 "$build" "$@"
+exec "$node" --max-semi-space-size=16 --no-memory-reducer "$build" "$@"
 `,
     [paths.access]: `${mark}
 uidgid {
