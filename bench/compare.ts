@@ -2,6 +2,7 @@
 // workloads.
 
 import { join } from 'node:path'
+import { findMissing, peers } from '@quorate/test-support/peers'
 import type { Bench, Efforts } from '../scripts/bench/bench.ts'
 import { measureFailures } from './compare/failures.ts'
 import { buildGoClient, goPackages } from './compare/go-client.ts'
@@ -11,27 +12,28 @@ import { restateVersion } from './compare/restate.ts'
 import { Results } from './compare/rows.ts'
 import type { Effort } from './compare/run.ts'
 import { buildShipped } from './compare/shipped.ts'
-import { measureLogic, measureStores } from './compare/steady.ts'
-import { mainResults } from './compare/workloads.ts'
+import { measureLogic, measureStores, measureUntuned } from './compare/steady.ts'
+import { parts } from './compare/workloads.ts'
 import { run as output, packageVersion, requirePackages } from './support/compile.ts'
 import { diskFolder } from './support/disk-folder.ts'
-import { etcd } from './support/servers/etcd.ts'
 import { zookeeper } from './support/servers/zookeeper.ts'
 
-const sizes = { keys: 50_000, missedMb: 40 }
+const sizes = { keys: 50_000, missedMb: 40, restMs: 20_000 }
 const efforts: Efforts<Effort> = {
   thorough: { ...sizes, trials: 5, slowTrials: 3, warmUpMs: 1500, measureMs: 1000 },
   quick: { ...sizes, trials: 1, slowTrials: 1, warmUpMs: 1500, measureMs: 1000 },
-  smoke: { keys: 1000, missedMb: 1, trials: 1, slowTrials: 1, warmUpMs: 20, measureMs: 50 },
+  smoke: { keys: 1000, missedMb: 1, restMs: 0, trials: 1, slowTrials: 1, warmUpMs: 20, measureMs: 50 },
 }
 
 export const bench: Bench = {
   description:
     'the packaged Quorate against etcd, ZooKeeper and Restate: logic, reads, puts, locks, watches, failures',
   needsCluster: true,
-  parts: [...Object.keys(mainResults), 'nine_nodes'],
+  parts: [...parts, 'nine_nodes'],
   async run({ progress, selects, ...context }) {
-    requirePackages([...etcd.packages, ...zookeeper.packages, ...goPackages])
+    const missing = findMissing('etcd')
+    if (missing !== null) throw new Error(`The benchmark compares with etcd 3.5. ${missing}`)
+    requirePackages([...zookeeper.packages, ...goPackages])
     const folder = diskFolder()
     progress('Building the package and the Go client ...')
     const shipped = await buildShipped(join(folder, 'package'))
@@ -41,13 +43,14 @@ export const bench: Bench = {
     const run = { shipped, goClient, folder, effort, results, progress, selects }
     await measureLogic(run)
     await measureStores(run)
+    await measureUntuned(run)
     const ofFailures = ['fail_over_s', 'catch_up_s'].some(selects) ? await measureFailures(run) : []
     const ofNineNodes = selects('nine_nodes') ? await measureNineNodes(run) : []
     const versions = {
       node: `${output(...shipped.node, '--version')}`,
       trials: String(effort.trials),
       corosync: packageVersion('corosync'),
-      etcd: `${output('etcd', '--version')?.split(/\s/)[2]}`,
+      etcd: `${output(peers.etcd, '--version')?.split(/\s/)[2]}`,
       zookeeper: packageVersion('libzookeeper-java'),
       restate: restateVersion(),
     }

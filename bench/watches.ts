@@ -4,8 +4,9 @@
 // row, so it concerns exactly one watch. All callers and watchers use the same node, and share its host's cores.
 
 import { join } from 'node:path'
+import { totemSettings } from 'quorate'
 import type { Bench, Efforts } from '../scripts/bench/bench.ts'
-import { BenchCluster, patientTokenMs } from './support/bench-cluster.ts'
+import { BenchCluster, patientLimits, patientTokenMs } from './support/bench-cluster.ts'
 import type { Measured } from './support/callers.ts'
 import { diskFolder } from './support/disk-folder.ts'
 import { figure, ratio } from './support/figures.ts'
@@ -36,7 +37,14 @@ export const bench: Bench = {
   async run({ effort, progress }) {
     const { trials, teams, measureMs } = efforts[effort]
     progress('Starting three nodes, and filling the table ...')
-    await using cluster = await BenchCluster.start({ corosync: true, tokenMs: patientTokenMs })
+    await using cluster = await BenchCluster.start({
+      corosync: true,
+      tokenMs: patientTokenMs,
+      configure(conf) {
+        conf.set('quorate.http.deadlineMs', patientLimits.deadlineMs)
+        conf.set('totem.seqno_unchanged_const', totemSettings.seqno_unchanged_const)
+      },
+    })
     const [caller, watcher] = await start(cluster, teams)
     const write = (perSecond = Number.POSITIVE_INFINITY) =>
       caller.call<Measured>(`write ${callers} ${measureMs} ${perSecond}`)

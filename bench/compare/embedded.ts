@@ -24,7 +24,8 @@ if (role === 'driver') {
     ...driveBank(replica.submit, balance),
     read,
     readFollower: read,
-    write: (callers = 1, milliseconds = 1000) => measureCalls(put, callers, milliseconds),
+    write: (callers = 1, milliseconds = 1000, perSecond = Number.POSITIVE_INFINITY) =>
+      measureCalls(put, callers, milliseconds, perSecond),
   })
   process.exit()
 }

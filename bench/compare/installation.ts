@@ -12,6 +12,11 @@ import { operatorSocket, type Shipped } from './shipped.ts'
 
 const isShipped = (system: ServerSystem): system is Shipped => 'program' in system
 
+interface InstallationOptions extends Pick<BenchClusterOptions, 'servers' | 'realtime'> {
+  /** Settings that replace those of `quorate cluster init`. */
+  readonly totem?: Partial<typeof totemSettings>
+}
+
 export class Installation {
   readonly cluster: BenchCluster
   readonly servers: Servers
@@ -35,14 +40,15 @@ export class Installation {
   static async start(
     system: ServerSystem,
     folder: string,
-    options: Pick<BenchClusterOptions, 'servers' | 'realtime'> = {},
+    { totem, ...options }: InstallationOptions = {},
   ): Promise<Installation> {
     const cluster = await BenchCluster.start({
       ...options,
       corosync: system.name === 'quorate',
       crypto: true,
       configure(conf) {
-        for (const [key, value] of Object.entries(totemSettings)) conf.set(`totem.${key}`, value)
+        for (const [key, value] of Object.entries({ ...totemSettings, ...totem }))
+          conf.set(`totem.${key}`, value)
         // No system compacts its history during a run, and one client makes all puts.
         conf.set('quorate.store.bytesPerClientMax', 2 ** 30)
         conf.set('quorate.limits.stateBytesMax', 2 ** 31)

@@ -1,60 +1,78 @@
-// Draws the ratios to the peers, with vega-lite and without a browser. On the logarithmic axis, a win and a loss by
-// the same factor are equally far from the middle.
+// Draws the factors relative to etcd, with vega-lite and without a browser. On the logarithmic axis, a win and a loss by
+// the same factor are equally far from the black line.
 
 import { parse, View } from 'vega'
 import { compile, type TopLevelSpec } from 'vega-lite'
 
-/** The result of one comparison. Factors above 1 are in Quorate's favor, also where a lower value is better. */
-export interface Advantage {
-  readonly workload: string
-  /** Names the two systems. */
-  readonly comparison: string
-  readonly factor: number
-  /** Lowest and highest factor of the trials. */
+/** The factors of a comparison's trials. They are above 1 if Quorate is better, also where a lower value is better. */
+export interface Factor {
+  readonly median: number
   readonly low: number
   readonly high: number
 }
 
+export interface Panel {
+  readonly title: string
+  readonly points: readonly (Factor & { readonly workload: string; readonly system: string })[]
+}
+
+const fontSize = 14
+/** Without a browser, vega overestimates the width of text. The image would be too wide, and be shown smaller. */
+const labelsWidth = 360
+
 /** Returns SVG. */
-export function plot(values: readonly Advantage[]): Promise<string> {
-  const extent = Math.max(...values.flatMap(({ low, high }) => [1 / low, high]))
-  const ticks = [2, 5, 10, 20, 50, 100].filter((tick) => tick <= extent)
-  const series = { field: 'comparison', type: 'nominal', sort: null } as const
-  const legend = { orient: 'top', direction: 'vertical', title: null, labelLimit: 0 } as const
-  const encoding = {
-    y: {
-      field: 'workload',
-      type: 'nominal',
-      sort: null,
-      title: null,
-      scale: { paddingInner: 0, paddingOuter: 0 },
-      axis: { labelLimit: 0, grid: true, tickBand: 'extent' },
-    },
-    yOffset: { ...series, scale: { padding: 1 } },
-    color: { ...series, legend },
+export function plot(panels: readonly Panel[]): Promise<string> {
+  const points = panels.flatMap((panel) => panel.points)
+  const domain = [Math.min(...points.map(({ low }) => low)), Math.max(...points.map(({ high }) => high))]
+  const series = {
+    field: 'system',
+    type: 'nominal',
+    scale: { domain: [...new Set(points.map(({ system }) => system))] },
+  } as const
+  const y = {
+    field: 'workload',
+    type: 'nominal',
+    sort: null,
+    scale: { paddingInner: 0, paddingOuter: 0 },
+    axis: { labelLimit: 0, grid: true, tickBand: 'extent', minExtent: labelsWidth, maxExtent: labelsWidth },
   } as const
   const x = {
     type: 'quantitative',
-    title: '← the peer is better by this factor   |   Quorate is better by this factor →',
-    scale: { type: 'log', domain: [1 / extent, extent], nice: false, padding: 10 },
+    scale: { type: 'log', domain, nice: false, padding: 10 },
     axis: {
-      values: [...ticks.map((tick) => 1 / tick), 1, ...ticks],
-      labelExpr: "round(max(datum.value, 1 / datum.value)) + ' ×'",
+      values: [0.01, 0.03, 0.1, 0.3, 1, 3, 10, 30],
+      labelExpr: "datum.value + '×'",
       gridColor: { condition: { test: 'datum.value == 1', value: 'black' }, value: '#ddd' },
     },
-  } satisfies Record<string, unknown>
+  }
+  const encoding = { y, yOffset: { ...series, scale: { ...series.scale, padding: 1 } }, color: series }
+  const layer = [
+    { mark: 'rule', encoding: { ...encoding, x: { ...x, field: 'low' }, x2: { field: 'high' } } },
+    {
+      mark: { type: 'point', filled: true, size: 70, opacity: 1 },
+      encoding: { ...encoding, x: { ...x, field: 'median' }, shape: series },
+    },
+  ]
   const spec = {
-    width: 480,
-    height: { step: 7 },
     background: 'white',
-    data: { values },
-    layer: [
-      { mark: 'rule', encoding: { ...encoding, x: { ...x, field: 'low' }, x2: { field: 'high' } } },
-      {
-        mark: { type: 'point', filled: true, size: 60, opacity: 1 },
-        encoding: { ...encoding, x: { ...x, field: 'factor' }, shape: { ...series, legend } },
-      },
-    ],
+    title: {
+      text: 'Quorate relative to etcd: further right is better',
+      fontSize: fontSize + 3,
+      anchor: 'middle',
+    },
+    config: {
+      font: 'Arial, Helvetica, sans-serif',
+      title: { fontSize },
+      axis: { labelFontSize: fontSize, title: null },
+      legend: { labelFontSize: fontSize, orient: 'top', direction: 'vertical', title: null, labelLimit: 0 },
+    },
+    vconcat: panels.map(({ title, points: values }) => ({
+      title,
+      width: 360,
+      height: { step: 26, for: 'position' },
+      data: { values },
+      layer,
+    })),
   } as TopLevelSpec
   return new View(parse(compile(spec).spec), { renderer: 'none' }).toSVG()
 }

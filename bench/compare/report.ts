@@ -1,30 +1,58 @@
-// Writes the results into docs/performance.md and README.md, between two marks, and draws their plot.
+// Writes the results into docs/performance.md and README.md, between two marks, and draws their plot. Each factor is
+// relative to etcd, and is above 1 if Quorate is better.
 
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { type BenchResult, type JudgedRow, reaches } from '../../scripts/bench/bench.ts'
+import type { BenchResult, Row } from '../../scripts/bench/bench.ts'
 import { formatVersions } from '../../scripts/bench/table.ts'
 import { root } from '../../scripts/root.ts'
-import { type Advantage, plot } from './plot.ts'
-import { comparisons, nameRatio } from './rows.ts'
-import { allResults, mainResults, systems } from './workloads.ts'
+import { type Factor, plot } from './plot.ts'
+import { nameRatio } from './rows.ts'
+import {
+  backgroundPutsPerSecond,
+  backgroundResults,
+  resultGroups,
+  type SystemName,
+  systems,
+  type Titles,
+  titles,
+} from './workloads.ts'
 
-type Find = (name: string) => JudgedRow | undefined
+type Rows = ReadonlyMap<string, Row>
 
 const marked = /(?<=<!-- measured: written by the benchmark -->).*(?=<!-- measured: end -->)/s
-/** The summary has this many wins, and as many losses. */
-const summaryLines = 4
 
-export async function report(rows: readonly JudgedRow[], versions: BenchResult['versions']): Promise<void> {
-  const find: Find = (name) => rows.find((row) => row.name === name)
-  const folder = join(root, 'docs/performance')
-  rmSync(folder, { recursive: true, force: true })
-  mkdirSync(folder)
-  writeFileSync(join(folder, 'ratios.svg'), await plot(advantages(find, comparisons)))
-  const summary = formatSummary(find)
-  const image = (path: string): string => `![Wins and losses against etcd and Restate](${path}/ratios.svg)`
-  replace('README.md', summary, image('docs/performance'))
-  replace('docs/performance.md', summary, image('performance'), formatResults(find), formatVersions(versions))
+/** The README shows these results, however they turn out. */
+const summary = [
+  'counter_64_per_s',
+  'transfer_64_per_s',
+  'read_64_per_s',
+  'write_64_per_s',
+  'write_1_ms',
+  'untuned_1_ms',
+  'lock_cycles_per_s',
+  'fail_over_s',
+]
+
+const allSystems = Object.keys(systems) as SystemName[]
+
+export async function report(list: readonly Row[], versions: BenchResult['versions']): Promise<void> {
+  const rows: Rows = new Map(list.map((row) => [row.name, row]))
+  const groups = Object.entries(resultGroups)
+  const panels = groups.map(([title, results]) => ({ title, points: listPoints(rows, results) }))
+  writeFileSync(join(root, 'docs/performance/ratios.svg'), await plot(panels))
+  replace('README.md', formatResults(rows, summary, ['client', 'embedded', 'etcd']))
+  replace(
+    'docs/performance.md',
+    '![The factors of all tables below, on a logarithmic axis](performance/ratios.svg)',
+    ...groups.flatMap(([title, results]) => [
+      `### ${title}`,
+      formatResults(rows, Object.keys(results), allSystems),
+    ]),
+    '### Further results',
+    formatFurtherResults(rows),
+    formatVersions(versions),
+  )
 }
 
 function replace(file: string, ...paragraphs: readonly string[]): void {
@@ -32,82 +60,52 @@ function replace(file: string, ...paragraphs: readonly string[]): void {
   writeFileSync(path, readFileSync(path, 'utf8').replace(marked, `\n\n${paragraphs.join('\n\n')}\n\n`))
 }
 
-function advantages(find: Find, pairs: readonly (typeof comparisons)[number][]): Advantage[] {
-  return Object.entries(mainResults).flatMap(([name, title]) =>
-    pairs.flatMap(([own, peer]) => {
-      const row = find(nameRatio(own, name, peer))
-      if (row === undefined) return []
-      const favor = (ratio: number): number => (row.better === 'higher' ? ratio : 1 / ratio)
-      const range = (row.range ?? [row.value]).map(favor)
-      const factor = favor(row.value)
-      const low = Math.min(...range)
-      const high = Math.max(...range)
-      const workload = title.replace(/, (ms|s|MB)$/, '')
-      return [{ workload, comparison: `${systems[own]}, against ${systems[peer]}`, factor, low, high }]
-    }),
-  )
+function findFactor(rows: Rows, system: SystemName, name: string): Factor | null {
+  const row = rows.get(nameRatio(system, name, 'etcd'))
+  if (row === undefined) return null
+  const orient = (ratio: number): number => (row.better === 'higher' ? ratio : 1 / ratio)
+  const range = (row.range ?? [row.value]).map(orient)
+  return { median: orient(row.value), low: Math.min(...range), high: Math.max(...range) }
 }
 
+const listPoints = (rows: Rows, results: Titles) =>
+  Object.entries(results).flatMap(([name, title]) =>
+    allSystems.flatMap((system) => {
+      const factor = findFactor(rows, system, name)
+      const workload = title.replace(/, (ms|µs|s|MB)$/, '')
+      return factor === null ? [] : [{ workload, system: systems[system], ...factor }]
+    }),
+  )
+
 const digits = new Intl.NumberFormat('en', { maximumSignificantDigits: 3 })
-const ratioDigits = new Intl.NumberFormat('en', { maximumSignificantDigits: 2 })
+const factorDigits = new Intl.NumberFormat('en', { maximumSignificantDigits: 2 })
 
 const formatTable = ([head = [], ...body]: readonly (readonly string[])[]): string =>
   [head, head.map(() => '---'), ...body].map((cells) => `| ${cells.join(' | ')} |`).join('\n')
 
-/** Lists the largest wins over etcd beside the largest losses. A workload counts once, with our own client if possible. */
-function formatSummary(find: Find): string {
-  const all = advantages(
-    find,
-    comparisons.filter(([own, peer]) => own !== 'embedded' && peer === 'etcd'),
-  )
-    .filter(({ workload }, place, list) => workload !== list[place - 1]?.workload)
-    .sort((a, b) => b.factor - a.factor)
-  const cell = (place: number, sign: 1 | -1): string => {
-    const { workload, factor = 1 } = all.at(place) ?? {}
-    const [better, worse] = workload?.startsWith('memory') ? ['smaller', 'larger'] : ['faster', 'slower']
-    return factor ** sign > 1
-      ? `**${ratioDigits.format(factor ** sign)} × ${sign > 0 ? better : worse}:** ${workload}`
-      : ''
-  }
-  return formatTable([
-    ['largest wins over etcd', 'largest losses to etcd'],
-    ...Array.from({ length: summaryLines }, (_, place) => [cell(place, 1), cell(-1 - place, -1)]),
-  ])
-}
-
-function formatResults(find: Find): string {
-  /** @param ratios name of each ratio's row, with the name of its baseline */
-  const cell = (name: string, ratios: readonly (readonly [string, string])[]): string => {
-    const row = find(name)
+/** Returns a table with a column for each of the `candidates` that has one of these results. */
+function formatResults(rows: Rows, names: readonly string[], candidates: readonly SystemName[]): string {
+  const columns = candidates.filter((system) => names.some((name) => rows.has(`${system}_${name}`)))
+  const formatCell = (system: SystemName, name: string): string => {
+    const row = rows.get(`${system}_${name}`)
     if (row === undefined) return ''
-    const remarks = ratios.flatMap(([ratioName, baseline]) => {
-      const ratio = find(ratioName)
-      return ratio === undefined ? [] : [`${ratioDigits.format(ratio.value)} × ${baseline}${judge(ratio)}`]
-    })
-    return `${digits.format(row.value)}${remarks.length > 0 ? ` (${remarks.join('; ')})` : ''}`
+    const factor = findFactor(rows, system, name)
+    return digits.format(row.value) + (factor === null ? '' : ` (${factorDigits.format(factor.median)}×)`)
   }
-  const ratiosOf = (system: string, name: string): [string, string][] =>
-    Object.entries({ ...systems, ring: 'the ring alone' }).map(([peer, title]) => [
-      nameRatio(system, name, peer),
-      title,
-    ])
-  const columns = Object.keys(systems)
   return formatTable([
-    ['', ...Object.values(systems)],
-    ...Object.entries(allResults).map(([name, title]) => [
-      title,
-      ...columns.map((system) => cell(`${system}_${name}`, ratiosOf(system, name))),
-    ]),
-    [
-      'CPU time of one of nine replicas for a put, µs',
-      cell('replica_cpu_9_us', [['replica_cpu_9_vs_3', 'one of three']]),
-      ...columns.slice(1).map(() => ''),
-    ],
+    ['', ...columns.map((system) => systems[system])],
+    ...names.map((name) => [titles[name] as string, ...columns.map((system) => formatCell(system, name))]),
   ])
 }
 
-function judge(row: JudgedRow): string {
-  if (row.goal === undefined) return ''
-  const goal = `goal ${row.better === 'higher' ? '≥' : '≤'} ${row.goal}`
-  return reaches(row, row.goal) ? `, ${goal}` : `, **misses the ${goal}**`
+function formatFurtherResults(rows: Rows): string {
+  const getValue = (name: string): number => (rows.get(name) as Row).value
+  const backgroundRates = backgroundResults.flatMap((name) =>
+    allSystems.flatMap((system) => rows.get(`${system}_${name}`)?.value ?? []),
+  )
+  return [
+    `- During the reads with puts, each system achieved at least ${digits.format(Math.min(...backgroundRates))} of the ${digits.format(backgroundPutsPerSecond)} puts/s.`,
+    `- Through the ring alone, the node that has missed 40 MB needs ${digits.format(getValue('ring_catch_up_s'))} s.`,
+    `- One of nine replicas needs ${Math.round(100 * getValue('replica_cpu_9_vs_3'))} % of the CPU time that one of three needs for a put.`,
+  ].join('\n')
 }

@@ -2,13 +2,13 @@
 
 import type { Row } from '../../scripts/bench/bench.ts'
 import { figure, ratio } from '../support/figures.ts'
-import { allResults, type SystemName, systems } from './workloads.ts'
+import { backgroundResults, type SystemName, systems, titles } from './workloads.ts'
 
 const units = { per_s: '/s', ms: 'ms', us: 'µs', s: 's', mb: 'MB' }
 const unitPattern = /_(per_s|ms|us|s|mb)$/
 
 /** Pairs of systems whose ratio is reported. */
-export const comparisons = [
+const comparisons = [
   ['client', 'etcd'],
   ['grpc', 'etcd'],
   ['embedded', 'etcd'],
@@ -32,7 +32,7 @@ export class Results {
   }
 
   get rows(): Row[] {
-    return Object.keys(allResults).flatMap((name) => {
+    return [...Object.keys(titles), ...backgroundResults].flatMap((name) => {
       const unit = units[unitPattern.exec(name)?.[1] as keyof typeof units]
       const better = unit === '/s' ? 'higher' : 'lower'
       const has = (system: SystemName): boolean => this.get(system, name).length > 0

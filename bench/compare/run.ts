@@ -9,6 +9,8 @@ export interface Effort {
   /** Length of one round of the warm-up. */
   readonly warmUpMs: number
   readonly measureMs: number
+  /** Length of the rest before a workload with `isAfterRest`. */
+  readonly restMs: number
   /** Keys that are put before the memory is measured. A range needs the first 1,000. */
   readonly keys: number
   /** Megabytes that are written while a node is down. */

@@ -1,6 +1,7 @@
 // Runs the workloads. Each trial measures the systems one after the other, while the others are idle.
 
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import type { Measured } from '../support/callers.ts'
 import { servicePort } from '../support/clients/quorate.ts'
 import { eventually } from '../support/eventually.ts'
@@ -17,6 +18,7 @@ import {
   logicWorkloads,
   type SystemName,
   storeWorkloads,
+  untunedWorkloads,
   type Workload,
   type Workloads,
 } from './workloads.ts'
@@ -102,17 +104,37 @@ export async function measureStores(run: Run): Promise<void> {
   }
 }
 
+export async function measureUntuned(run: Run): Promise<void> {
+  const { shipped, effort, progress } = run
+  const workloads = select(run, untunedWorkloads)
+  if (workloads.length === 0) return
+  const folder = join(run.folder, 'untuned')
+  const totem = { seqno_unchanged_const: 30 }
+  progress("Starting etcd, and Quorate with Corosync's default rotations ...")
+  await using ours = await Installation.start(shipped, join(folder, 'quorate'), { totem })
+  await using inside = await Installation.start(embedded(shipped), join(folder, 'embedded'), { totem })
+  await using theirs = await Installation.start(etcd, join(folder, 'etcd'))
+  const subjects: Subjects = {
+    client: withOwnClient(ours),
+    embedded: withOwnClient(inside),
+    etcd: { installation: theirs, client: await startGoClient(run, 'etcd', theirs, clientPort) },
+  }
+  for (const { client } of Object.values(subjects)) await client.call(`write 64 ${3 * effort.warmUpMs}`)
+  for (const [name, workload] of workloads) await compare(run, subjects, name, workload)
+}
+
 async function compare(run: Run, subjects: Subjects, name: string, workload: Workload): Promise<void> {
   const { effort, results, progress } = run
   progress(`${name} ...`)
   const order = workload.systems.filter((system) => system in subjects)
   for (const system of order) await warmUp(run, subjects[system] as Subject, workload)
-  for (let trial = 1; trial <= effort.trials; trial++)
+  for (let trial = 1; trial <= effort.trials; trial++) {
+    if (workload.isAfterRest) await sleep(effort.restMs)
     // The order alternates, because a system may still be busy with its garbage when the next one starts.
     for (const system of order.reverse()) {
       const subject = subjects[system] as Subject
       // A system that was idle is slow at first.
-      await drive(subject, workload, effort.measureMs / 5)
+      if (!workload.isAfterRest) await drive(subject, workload, effort.measureMs / 5)
       const beforeMs = subject.installation.cpuMs
       const [{ count, perSecond, p50Us }, puts] = await drive(subject, workload, effort.measureMs)
       results.add(system, name, name.endsWith('_ms') ? p50Us / 1000 : perSecond)
@@ -122,6 +144,7 @@ async function compare(run: Run, subjects: Subjects, name: string, workload: Wor
         results.add(system, cpu, (1000 * (subject.installation.cpuMs - beforeMs)) / count)
       if (backgroundPuts && puts) results.add(system, backgroundPuts, puts.perSecond)
     }
+  }
 }
 
 /** A system is warm once this many rounds in a row have not beaten its best rate by `gain`. */
@@ -139,8 +162,12 @@ async function warmUp({ effort, progress }: Run, subject: Subject, workload: Wor
   progress(`A rate still rises after ${steady.roundsMax} rounds of warm-up`)
 }
 
-const drive = ({ client, writer }: Subject, { command, callers, backgroundPuts }: Workload, ms: number) =>
+const drive = (
+  { client, writer }: Subject,
+  { command, callers, perSecond, backgroundPuts }: Workload,
+  ms: number,
+) =>
   Promise.all([
-    client.call<Measured>(`${command} ${callers} ${ms}`),
+    client.call<Measured>([command, callers, ms, perSecond ?? []].flat().join(' ')),
     backgroundPuts ? writer?.call<Measured>(`write 64 ${ms} ${backgroundPutsPerSecond}`) : undefined,
   ])

@@ -19,6 +19,10 @@ export interface Workload {
   readonly command: string
   readonly callers: number
   readonly systems: readonly SystemName[]
+  /** Number of calls that start in a second. Default: as many as possible. */
+  readonly perSecond?: number
+  /** True if all systems are idle before each trial. */
+  readonly isAfterRest?: boolean
   /** Name of a further result: the CPU time of all servers for one call. */
   readonly cpu?: string
   /** Name of a further result. If given, another process offers `backgroundPutsPerSecond`, and this is its rate. */
@@ -32,6 +36,7 @@ export type Workloads = Readonly<Record<string, Workload>>
 export const backgroundPutsPerSecond = 1000
 
 const pair = ['client', 'etcd'] as const
+const withEmbedded = [...pair, 'embedded'] as const
 const frameworks = ['etcd', 'client', 'embedded', 'restate'] as const
 const interfaces = [...pair, 'grpc'] as const
 const stores = [...interfaces, 'embedded', 'zookeeper'] as const
@@ -57,7 +62,7 @@ export const logicWorkloads: Workloads = {
   transfer_apart_per_s: workload('transfers/s, 64 separate clients', 'transferApart', 64, pair),
 }
 
-export const storeWorkloads: Workloads = {
+const readWorkloads: Workloads = {
   read_follower_ms: workload("a single read, at etcd's follower, ms", 'readFollower', 1, [
     ...interfaces,
     'embedded',
@@ -77,14 +82,38 @@ export const storeWorkloads: Workloads = {
     backgroundPuts: 'mixed_64_puts_per_s',
   },
   range_ms: workload('a range of 1,000 keys, ms', 'range', 1, interfaces),
+}
+
+const writeWorkloads: Workloads = {
   write_64_per_s: { ...workload('puts/s, 64 in flight', 'write', 64, stores), cpu: 'write_64_cpu_us' },
   write_256_per_s: workload('puts/s, 256 in flight', 'write', 256, stores),
   write_keys_per_s: workload('puts/s over 20,000 keys, 64 in flight', 'writeKeys', 64, interfaces),
   write_1_ms: workload('a single put, ms', 'write', 1, stores),
+  write_paced_ms: { ...workload('a put at 100 puts/s, ms', 'write', 64, withEmbedded), perSecond: 100 },
+  write_rested_per_s: {
+    ...workload('puts/s after 20 s of rest, 256 in flight', 'write', 256, withEmbedded),
+    isAfterRest: true,
+  },
+}
+
+/** Corosync has its default `seqno_unchanged_const`, as in a cluster that `quorate cluster init` has not created. */
+export const untunedWorkloads: Workloads = {
+  untuned_64_per_s: workload('puts/s, 64 in flight, untuned Corosync', 'write', 64, withEmbedded),
+  untuned_1_ms: workload('a single put, untuned Corosync, ms', 'write', 1, withEmbedded),
+  untuned_paced_ms: {
+    ...workload('a put at 100 puts/s, untuned Corosync, ms', 'write', 64, withEmbedded),
+    perSecond: 100,
+  },
+}
+
+const lockAndWatchWorkloads: Workloads = {
   lock_hand_overs_per_s: workload('hand-overs/s of one lock among 16', 'handOvers', 16, pair),
   lock_tuned_per_s: workload('hand-overs/s, against a tuned Mutex of etcd', 'tunedHandOvers', 16, pair),
   lock_cycles_per_s: workload('cycles/s of 64 separate locks', 'lockCycles', 64, pair),
   watch_ms: workload('from a put to 1,000 watchers, ms', 'watch', 1, ['grpc', 'etcd']),
+}
+
+const delayWorkloads: Workloads = {
   delay_near_1_ms: { ...workload('a single put with 0.5 ms of delay, ms', 'write', 1, pair), delayMs: 0.5 },
   delay_near_64_per_s: {
     ...workload('puts/s with 0.5 ms of delay, 64 in flight', 'write', 64, pair),
@@ -97,22 +126,48 @@ export const storeWorkloads: Workloads = {
   },
 }
 
-/** Titles of the results that the plot shows, by name. */
-export const mainResults: Readonly<Record<string, string>> = {
-  ...Object.fromEntries(
-    Object.entries({ ...logicWorkloads, ...storeWorkloads }).map(([name, { title }]) => [name, title]),
-  ),
-  memory_mb: 'memory of a server after 50,000 small puts, MB',
+export const storeWorkloads: Workloads = {
+  ...readWorkloads,
+  ...writeWorkloads,
+  ...lockAndWatchWorkloads,
+  ...delayWorkloads,
+}
+
+/** Titles of results, by name. */
+export type Titles = Readonly<Record<string, string>>
+
+const listTitles = (workloads: Workloads): Titles =>
+  Object.fromEntries(Object.entries(workloads).map(([name, { title }]) => [name, title]))
+
+const failureResults: Titles = {
   fail_over_s: 'from the kill of a node to the next put, s',
   catch_up_s: 'first read on a node that has missed 40 MB, s',
 }
 
-/** Titles of all results, by name. */
-export const allResults: Readonly<Record<string, string>> = {
-  ...mainResults,
-  write_64_cpu_us: 'CPU time of all servers for a put, 64 in flight, µs',
-  read_64_cpu_us: 'the same for a read, µs',
-  mixed_1_puts_per_s: 'puts/s beside the single reads, of 1,000 offered',
-  mixed_origin_puts_per_s: 'the same beside the reads at the node that takes them',
-  mixed_64_puts_per_s: 'the same beside 64 reads in flight',
+/** The results that the report shows, by their heading. */
+export const resultGroups: Readonly<Record<string, Titles>> = {
+  'Logic on the server, against compare-and-swap': listTitles(logicWorkloads),
+  Reads: listTitles(readWorkloads),
+  Writes: listTitles({ ...writeWorkloads, ...untunedWorkloads }),
+  'Writes with network delay': listTitles(delayWorkloads),
+  'Locks and watches': listTitles(lockAndWatchWorkloads),
+  Failures: failureResults,
+  'Memory and CPU time': {
+    memory_mb: 'memory of a server after 50,000 small puts, MB',
+    write_64_cpu_us: 'CPU time of all servers for a put, µs',
+    read_64_cpu_us: 'CPU time of all servers for a read, µs',
+  },
 }
+
+export const titles: Titles = Object.assign({}, ...Object.values(resultGroups))
+
+/** Names of the rates of background puts. They only show that each system had the same load. */
+export const backgroundResults: readonly string[] = Object.values(storeWorkloads).flatMap(
+  ({ backgroundPuts }) => backgroundPuts ?? [],
+)
+
+/** Names that `--only` selects from. */
+export const parts: readonly string[] = [
+  ...Object.keys({ ...logicWorkloads, ...storeWorkloads, ...untunedWorkloads, ...failureResults }),
+  'memory_mb',
+]

@@ -6,13 +6,15 @@ import { missingRestate } from '../../bench/compare/restate.ts'
 import { benchNames, loadBench, type Row, readGoals } from '../../scripts/bench/bench.ts'
 import { run } from '../../scripts/tools.ts'
 import { clusterTest } from '../support/cluster-test.ts'
+import { findMissing } from '../support/peers.ts'
 
 const onDaemons = clusterTest('benches on daemons')
+const withPeers = clusterTest('the comparison', findMissing('etcd'))
 if (missingRestate() !== null) console.log(`Restate is ${missingRestate()}.`)
 
 for (const name of benchNames()) {
   const { needsCluster = false } = await loadBench(name)
-  const suite = needsCluster ? onDaemons : test
+  const suite = name === 'compare' ? withPeers : needsCluster ? onDaemons : test
   suite(`the bench "${name}" runs, and measures each figure that has a goal`, async () => {
     const args = [...process.execArgv, 'scripts/bench.ts', name, '--smoke', '--json']
     const { rows } = JSON.parse(await run(process.execPath, args)) as { readonly rows: readonly Row[] }
@@ -24,3 +26,4 @@ for (const name of benchNames()) {
 
 test.run()
 onDaemons.run()
+withPeers.run()

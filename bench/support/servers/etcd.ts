@@ -1,7 +1,8 @@
-// etcd from Debian's package, with its defaults: heartbeats every 100 ms, elections after 1,000 ms, and a sync for each
-// batch of its log. Its peers encrypt their traffic, as the nodes of `quorate cluster init` do.
+// etcd 3.5 from scripts/install-peers.sh, with its defaults: heartbeats every 100 ms, elections after 1,000 ms, and a sync
+// for each batch of its log. Its peers encrypt their traffic, as the nodes of `quorate cluster init` do.
 
 import { join } from 'node:path'
+import { peers } from '@quorate/test-support/peers'
 import type { ServerSystem } from './servers.ts'
 
 export const clientPort = 2379
@@ -9,9 +10,9 @@ const peerPort = 2380
 
 export const etcd: ServerSystem = {
   name: 'etcd',
-  packages: ['etcd-server'],
+  packages: [],
   prepare: ({ id, address }, nodes, folder) => [
-    'etcd',
+    peers.etcd,
     ...['--name', `node${id}`, '--data-dir', join(folder, 'data')],
     ...['--listen-client-urls', `http://0.0.0.0:${clientPort}`],
     ...['--advertise-client-urls', `http://${address}:${clientPort}`],
