@@ -25,7 +25,7 @@ await storage.close()
 `
 
 test('npm run embed installs a working replica without the server or zod', async () => {
-  match(readFileSync(join(root, 'README.md'), 'utf8'), '`npm run embed -- ../app`')
+  match(readFileSync(join(root, 'README.md'), 'utf8'), '\nnpm run embed -- ../app\n')
   const project = temporaryFolder('embed')
   const embed = ['run', 'embed', '--', project]
   const { errors } = await outcomeOf('npm', embed)
