@@ -615,8 +615,9 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
    * - only a lost node could tell which log is right;
    * - the group was forced in several places (`status.conflict`). `logOf` then chooses the side that continues.
    *
-   * Call it once, on one replica. The event `primary` reports success. The event `no-quorum` says what is still
-   * missing. If the membership changes before either event, call `force` again.
+   * Call it once, on one replica. The order has taken effect when `status.generation` has changed, and the event
+   * `primary` follows. The event `no-quorum` says what is still missing.
+   * If the membership changes before either event, call `force` again.
    *
    * **Confirmed commands can be lost,** if the chosen log does not contain them. First make sure that the nodes in
    * `missing` cannot continue among themselves. A node that returns with the old log archives it, emits the warning

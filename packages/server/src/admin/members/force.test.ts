@@ -93,6 +93,20 @@ test('an order that has taken effect succeeds, even if the group cannot commit y
   is((await force(replica, { missing: [2, 3], voters: [1] }, 10)).primary, false)
 })
 
+test('an order fails if the missing nodes return before a round has carried it out', async () => {
+  const network = new MemoryNetwork({ nodes: voters })
+  const [first, ...others] = await Promise.all([open(network, 1), open(network, 2), open(network, 3)])
+  await Promise.all([first, ...others].map((replica) => replica.ready()))
+  network.partition([[1], [2, 3]])
+  await waitUntil(() => first.status.obstacle?.reason === 'no-quorum')
+  const forcing = force(first, { missing: [2, 3], voters: [1] }, 60_000)
+  network.heal()
+  const error = await forcing.catch((error) => error)
+  const { nodeids } = first.status.voters
+  await Promise.all([first, ...others].map((replica) => replica.close()))
+  equal([error.code, nodeids], ['rejected', voters])
+})
+
 test('an order that is never carried out fails at its deadline, even if the group already has the voters that it lists', async (context) => {
   await rejection(context, { missing: [2, 3], voters: [1] })
   const { survivor } = context
@@ -139,7 +153,10 @@ test('if the old obstacle is reported again, and a new view then clears it, the 
       listeners.get('no-quorum')?.({ obstacle: status.obstacle })
       replica.status = { ...status, obstacle: null }
       // The round takes longer than `forcedRoundMs`, after which `force` checks the obstacle again.
-      setTimeout(() => listeners.get('primary')?.({}), 2_500)
+      setTimeout(() => {
+        replica.status = { ...replica.status, generation: 'another' }
+        listeners.get('primary')?.({})
+      }, 2_500)
     },
   }
   const response = await force(

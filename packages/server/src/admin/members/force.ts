@@ -95,7 +95,8 @@ export async function force(
   const obstacle = await firstOutcome(replica, order, deadlineMs)
   const { primary, members, voters, generation } = replica.status
   // After the order has taken effect, the group can still have an obstacle, for example if a voter has just left.
-  if (obstacle === null || generation !== before) return { primary, members, voters }
+  if (generation !== before) return { primary, members, voters }
+  if (obstacle === null) throw new RequestError(409, 'rejected', overtaken())
   if (obstacle === 'undecided') throw new RequestError(504, 'undecided', undecidedMessage(deadlineMs))
   throw new RequestError(409, obstacle.reason, `Nothing is forced: ${describeObstacle(obstacle)}`)
 }
@@ -194,6 +195,9 @@ function describeRisks(order: Order, status: ReplicaStatus): string {
 const changeVotersHint = (): string => `To change its voters, see \`${cliName()} members --help\``
 
 const needless = (): string => `Nothing is forced, because the group has a majority. ${changeVotersHint()}`
+
+const overtaken = (): string =>
+  `Nothing is forced, because the group has found a quorum in the meantime. Check \`${cliName()} status\`, and repeat the order only if it is still needed`
 
 const instead =
   'Start the missing nodes. If they are lost for good, make sure that they cannot continue as a separate group, and then give the following order'
