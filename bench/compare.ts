@@ -2,8 +2,8 @@
 // workloads.
 
 import { join } from 'node:path'
-import { findMissing, peers } from '@quorate/test-support/peers'
 import type { Bench, Efforts } from '../scripts/bench/bench.ts'
+import { findMissing, peers } from '../test/support/peers.ts'
 import { measureFailures } from './compare/failures.ts'
 import { buildGoClient, goPackages } from './compare/go-client.ts'
 import { measureNineNodes } from './compare/nine-nodes.ts'

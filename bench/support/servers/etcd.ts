@@ -2,7 +2,7 @@
 // for each batch of its log. Its peers encrypt their traffic, as the nodes of `quorate cluster init` do.
 
 import { join } from 'node:path'
-import { peers } from '@quorate/test-support/peers'
+import { peers } from '../../../test/support/peers.ts'
 import type { ServerSystem } from './servers.ts'
 
 export const clientPort = 2379

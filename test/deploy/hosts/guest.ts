@@ -1,7 +1,7 @@
 // The package and a user's service as guests on two hosts that pcs manages.
 
+import { sandboxCommand } from 'quorate'
 import { equal, is, match, not } from 'uvu/assert'
-import { sandboxCommand } from '../../../services/quorate/src/cluster/conf.ts'
 import { waitUntil } from '../../support/wait-until.ts'
 import { checkFails, copyNotes, notesSettings, untilNotesReady, untilOutput } from './notes.ts'
 import { bootPcsCluster, caseOf, cluster, host, hostSuite, hosts, runCase, untilReady } from './set-up.ts'
