@@ -19,7 +19,7 @@ export async function buildSite(report: (step: string) => void): Promise<void> {
     statSync(join(site, path), { throwIfNoEntry: false })?.mtimeMs ?? 0
   if (modifiedMs('node_modules/.package-lock.json') < modifiedMs('package-lock.json')) {
     report('Installing VitePress, TypeDoc and Mermaid')
-    await run('npm', ['ci', '--ignore-scripts', '--no-audit'], site)
+    await run('npm', ['ci', '--include=dev', '--ignore-scripts', '--no-audit'], site)
   }
   rmSync(join(site, 'dist'), { recursive: true, force: true })
   writePages(join(site, 'dist/pages'))
