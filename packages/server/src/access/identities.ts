@@ -66,7 +66,11 @@ export class Identities {
   readonly #deadlineMs: () => number
   /** The metadata from which `#holders` was made. */
   #indexed: ReadonlyMap<string, unknown> | null = null
-  #holders = new Map<string, Holder>()
+  /** By the kind and the hash of their credential. */
+  readonly #holders: Record<Credential['kind'], Map<string, Holder>> = {
+    token: new Map(),
+    certificate: new Map(),
+  }
   /** Tokens that only this node knows, by their hashes. */
   readonly #local = new Map<string, Holder>()
 
@@ -80,17 +84,17 @@ export class Identities {
     const { records } = this.#replica.metadata
     if (records !== this.#indexed) {
       this.#indexed = records
-      this.#holders = new Map()
+      for (const holders of Object.values(this.#holders)) holders.clear()
       for (const [name, { role, prefixes, credentials }] of this.#records())
         for (const { kind, sha256, expiresAtMs } of credentials)
-          this.#holders.set(`${kind} ${sha256}`, {
+          this.#holders[kind].set(sha256, {
             name: name.startsWith(delegationPrefix) ? 'operator' : name,
             role,
             prefixes,
             expiresAtMs,
           })
     }
-    return this.#holders.get(`${kind} ${sha256}`) ?? (kind === 'token' ? this.#local.get(sha256) : undefined)
+    return this.#holders[kind].get(sha256) ?? (kind === 'token' ? this.#local.get(sha256) : undefined)
   }
 
   /** Returns the name of the identity for which a token is valid, as far as this replica knows. */

@@ -82,10 +82,18 @@ export class FairScheduler {
       return this.runFor(client, task)
     if (this.isFree() && this.#active === null) {
       this.#active = client
-      void drainMicrotasks().then(this.#serveAll)
+      void Promise.resolve().then(drainMicrotasks).then(this.#serveAll)
       return this.runFor(client, task)
     }
-    return new Promise((resolve) => this.#enqueue(client, stage, () => resolve((async () => task())())))
+    return new Promise((resolve, reject) =>
+      this.#enqueue(client, stage, () => {
+        try {
+          resolve(task())
+        } catch (error) {
+          reject(error)
+        }
+      }),
+    )
   }
 
   /** Like `waiting.then(next)`, but the code that awaits it resumes in the client's turn, also after a failure. */
@@ -96,7 +104,7 @@ export class FairScheduler {
     next: (value: Value) => T | Promise<T>,
   ): Promise<T> {
     return waiting.then(
-      async (value) => await this.call(client, stage, () => next(value)),
+      (value) => this.call(client, stage, () => next(value)),
       (error) =>
         this.call(client, stage, (): never => {
           throw error
@@ -164,7 +172,7 @@ export class FairScheduler {
     this.#endMs = null
     if (!this.#hasWaiting) return
     this.#startTurn()
-    void this.#serveAll()
+    void Promise.resolve().then(this.#serveAll)
   }
 
   readonly #serveAll = async (): Promise<void> => {
@@ -199,9 +207,8 @@ export class FairScheduler {
   }
 }
 
-/** Resolves when no microtask is left. A tick comes after them only if one of them has asked for it. */
-const drainMicrotasks = (): Promise<void> =>
-  new Promise((resolve) => void Promise.resolve().then(() => process.nextTick(resolve)))
+/** Resolves when no microtask is left. Call it in a microtask: elsewhere, the tick would come before them. */
+const drainMicrotasks = (): Promise<void> => new Promise((resolve) => process.nextTick(resolve))
 
 const takeTask = ({ send, encode, resume, handle, begin }: Queues): Task | undefined =>
   send.shift() ?? encode.shift() ?? resume.pop() ?? handle.shift() ?? begin.shift()
