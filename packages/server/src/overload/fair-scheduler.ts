@@ -104,7 +104,7 @@ export class FairScheduler {
     next: (value: Value) => T | Promise<T>,
   ): Promise<T> {
     return waiting.then(
-      (value) => this.call(client, stage, () => next(value)),
+      (value) => this.call(client, stage, () => next(value)) as T | Promise<T>,
       (error) =>
         this.call(client, stage, (): never => {
           throw error
