@@ -316,7 +316,7 @@ export const faultsInRounds = {
   },
   'late-voter-rejects-force': {
     rule: 'R5.30',
-    fault: "The operator's order is reported as rejected if a voter responds late, and is then carried out.",
+    fault: "The operator's order is rejected if a voter responds late.",
     file: 'protocol/round/coordinator.ts',
     text: ' || awaitsNeededNode(state, round, view)',
     becomes: '',

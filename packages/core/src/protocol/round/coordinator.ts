@@ -14,7 +14,7 @@ import { memberKey, type PrepareResponse, type RoundState, type State, type View
 import { ended, firstVoters, nextVoters } from './change.ts'
 import { absentVoters, chooseLog, shownChain } from './choose-log.ts'
 import { chooseTime } from './choose-time.ts'
-import { awaitsNeededNode, forcedBase } from './force.ts'
+import { awaitsNeededNode, forcedBase, hasLapsed } from './force.ts'
 import { areSiblings, firstGeneration, forcedGeneration } from './generations.ts'
 import { type Attendance, attendanceOf, judgeView, roleIn, votersOf, votingIn } from './primary.ts'
 import { learnUncounted } from './refuse.ts'
@@ -107,7 +107,8 @@ export function onPromise(state: State, from: Process, promise: PromiseMessage):
   const { round } = state
   if (round === null || !sameBallot(round.ballot, promise.ballot)) return
   round.promises.set(memberKey(from), { from, promise, atMs: state.nowMs })
-  if (round.install === null) decide(state)
+  if (hasLapsed(state, round)) startRound(state)
+  else if (round.install === null) decide(state)
   else if (mayCount(state, round, from)) startCausedRound(state, round.install)
 }
 
@@ -159,7 +160,7 @@ interface Deciding {
 
 export function decide(state: State): void {
   const { round, view } = state
-  if (round === null || view === null || round.install !== null) return
+  if (round === null || view === null || round.install !== null || hasLapsed(state, round)) return
   const isWaiting = !round.expired || awaitsSiblings(state, round) || awaitsNeededNode(state, round, view)
   if (isWaiting && !haveAllResponded(state, round, view)) return
   const responses = countable(state, round, view)

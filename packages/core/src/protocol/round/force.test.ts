@@ -125,6 +125,17 @@ for (const [coordinator, slow] of [
     assert.is(ensemble.actor(coordinator).state.force, null)
   })
 
+test('a PROMISE that arrives after the rejection of an order does not carry it out', () => {
+  const ensemble = withSlowVoter(2)
+  ensemble.force(1, { missing: [3, 4, 5] })
+  for (let ms = 0; ms < 9000 && ensemble.actor(1).state.force !== null; ms += 10) ensemble.pass(10)
+  assert.ok(ensemble.takeTranscript().includes('1! no-quorum: 2'))
+  ensemble.actor(2).slow = false
+  ensemble.sync(2)
+  ensemble.deliver()
+  for (const id of [1, 2]) assert.not(ensemble.actor(id).state.active)
+})
+
 test('a forced round can begin a new group although a voter is missing', () => {
   const ensemble = Ensemble.started({ voters: [1, 2, 3] }, 1, 2)
   ensemble.view([1, 2])

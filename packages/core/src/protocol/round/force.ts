@@ -33,6 +33,11 @@ export function awaitsNeededNode(state: State, round: RoundState, { members }: V
   return state.collectionMs < state.timeouts.collectionMsMax ? members.some(isLate) : isLate(state.self)
 }
 
+/** Whether a forced round has lost its order. The operator may know that it has failed, so it must stay undone (R5.30). */
+export function hasLapsed(state: State, round: RoundState): boolean {
+  return round.install === null && round.force !== null && state.force === null
+}
+
 /** Returns the end of the log that a forced round takes, or why it fails (R5.30). */
 export function forcedBase(attendance: Attendance, force: Force): Position | Obstacle {
   const { set, voters, all } = attendance
