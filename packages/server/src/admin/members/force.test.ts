@@ -1,5 +1,6 @@
 // Messages for operators, and orders that force a group to continue without lost nodes.
 
+import { EventEmitter } from 'node:events'
 import { defineMachine, type ForceOrder, MemoryNetwork, openReplica, type Replica } from '@quorate/core'
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
@@ -105,6 +106,26 @@ test('an order fails if the missing nodes return before a round has carried it o
   const { nodeids } = first.status.voters
   await Promise.all([first, ...others].map((replica) => replica.close()))
   equal([error.code, nodeids], ['rejected', voters])
+})
+
+test('an order succeeds if it follows an ordinary epoch whose event comes late', async ({ survivor }) => {
+  const events = new EventEmitter()
+  const replica = {
+    status: survivor.status,
+    on(name: string, listener: (event: object) => void) {
+      events.on(name, listener)
+      return () => {}
+    },
+    force() {
+      events.emit('primary')
+      setImmediate(() => {
+        replica.status = { ...replica.status, primary: true, generation: 'another' }
+        events.emit('primary')
+      })
+    },
+  }
+  const order = { missing: [2, 3], voters: [1] }
+  is((await force(replica as Pick<Replica, 'on' | 'force' | 'status'>, order, 60_000)).primary, true)
 })
 
 test('an order that is never carried out fails at its deadline, even if the group already has the voters that it lists', async (context) => {

@@ -66,8 +66,8 @@ const onlySocket = (): string =>
   `Only the operator's socket can force a group. Run \`${cliName()} force\` on the host of this node`
 
 /**
- * Time that `force` waits if the replica reports the same kind of obstacle as before the order. That report may come
- * from an older round. The round that carries out the order may still succeed.
+ * Time that `force` waits if the replica reports an ordinary epoch, or the same kind of obstacle as before the order.
+ * That report may come from an older round. The round that carries out the order may still succeed.
  */
 const forcedRoundMs = 2_000
 
@@ -222,7 +222,7 @@ async function firstOutcome(
   deadlineMs: number,
 ): Promise<Obstacle | null | 'undecided'> {
   const ends: (() => void)[] = []
-  const { obstacle: before } = replica.status
+  const { obstacle: before, generation } = replica.status
   try {
     return await new Promise((resolve) => {
       const after = (milliseconds: number, act: () => void): void => {
@@ -235,7 +235,12 @@ async function firstOutcome(
         // view. So keep waiting.
         if (obstacle !== null) resolve(obstacle)
       }
-      ends.push(replica.on('primary', () => resolve(null)))
+      ends.push(
+        replica.on('primary', () => {
+          if (replica.status.generation !== generation) resolve(null)
+          else after(forcedRoundMs, () => replica.status.primary && resolve(null))
+        }),
+      )
       ends.push(
         replica.on('no-quorum', ({ obstacle }) => {
           // Without an obstacle, the event only says that there is no epoch yet.
