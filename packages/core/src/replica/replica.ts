@@ -230,6 +230,11 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
     return statusOf(this.#runtime)
   }
 
+  /** The same as `status.primary`, for code that asks at each call. It does not compute the rest of the status. */
+  get isPrimary(): boolean {
+    return this.#runtime.participation.primary
+  }
+
   /**
    * Returns the last entries of the log, and the digest of the state, for debugging. Unlike `history`, it includes
    * entries that are not committed yet. The digest takes longer the more has changed since the last one.

@@ -55,12 +55,12 @@ export class Majority {
       replica.on('primary', this.#regain),
       replica.on('stopped', this.#lose),
     ]
-    if (!replica.status.primary) begin()
+    if (!replica.isPrimary) begin()
   }
 
   /** True while this node has a majority. Unlike `check`, this has no grace. */
   get isPresent(): boolean {
-    return !this.#isDeaf && this.#replica.status.primary
+    return !this.#isDeaf && this.#replica.isPrimary
   }
 
   /** Calls `listener` whenever `isPresent` may have changed, until the returned function is called. */
@@ -110,7 +110,7 @@ export class Majority {
 
   #hear(): void {
     this.#silenceMs = 0
-    if (this.#isDeaf && this.#replica.status.primary) this.#regain()
+    if (this.#isDeaf && this.#replica.isPrimary) this.#regain()
   }
 
   readonly #lose = (): void => {

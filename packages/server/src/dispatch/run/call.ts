@@ -120,7 +120,7 @@ export class ReadCall implements QueryCall {
       }
       // Without a majority, the replica may be starting over with an empty state.
       const lookAgain = (): void =>
-        hold.aborted || node.replica.status.primary ? look() : sleep(node.replica.on('primary', wake))
+        hold.aborted || node.replica.isPrimary ? look() : sleep(node.replica.on('primary', wake))
       this.schedule(look).catch(reject)
     })
   }
