@@ -1,7 +1,7 @@
 // Draws the factors relative to etcd, with vega-lite and without a browser. On the logarithmic axis, a win and a loss by
 // the same factor are equally far from the black line.
 
-import { parse, View } from 'vega'
+import * as vega from 'vega'
 import { compile, type TopLevelSpec } from 'vega-lite'
 
 /** The factors of a comparison's trials. They are above 1 if Quorate is better, also where a lower value is better. */
@@ -17,8 +17,14 @@ export interface Panel {
 }
 
 const fontSize = 14
-/** Without a browser, vega overestimates the width of text. The image would be too wide, and be shown smaller. */
-const labelsWidth = 360
+
+interface TextMetrics {
+  width(item: { readonly fontSize: number }, text: string): number
+}
+
+// Without a browser, vega assumes 0.8 em for each character. A quarter of the image would be empty. Its types omit this export.
+const textMetrics: TextMetrics = Reflect.get(vega, 'textMetrics')
+textMetrics.width = (item, text) => 0.55 * item.fontSize * text.length
 
 /** Returns SVG. */
 export function plot(panels: readonly Panel[]): Promise<string> {
@@ -34,7 +40,7 @@ export function plot(panels: readonly Panel[]): Promise<string> {
     type: 'nominal',
     sort: null,
     scale: { paddingInner: 0, paddingOuter: 0 },
-    axis: { labelLimit: 0, grid: true, tickBand: 'extent', minExtent: labelsWidth, maxExtent: labelsWidth },
+    axis: { labelLimit: 0, grid: true, tickBand: 'extent' },
   } as const
   const x = {
     type: 'quantitative',
@@ -68,11 +74,11 @@ export function plot(panels: readonly Panel[]): Promise<string> {
     },
     vconcat: panels.map(({ title, points: values }) => ({
       title,
-      width: 360,
+      width: 400,
       height: { step: 26, for: 'position' },
       data: { values },
       layer,
     })),
   } as TopLevelSpec
-  return new View(parse(compile(spec).spec), { renderer: 'none' }).toSVG()
+  return new vega.View(vega.parse(compile(spec).spec), { renderer: 'none' }).toSVG()
 }

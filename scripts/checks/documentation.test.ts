@@ -96,7 +96,9 @@ test('docs/README.md, which is also the menu of the site, lists every page of do
 })
 
 test('README.md has at most 1,300 words', () => {
-  const words = read('README.md').trim().split(/\s+/).length
+  const words = read('README.md')
+    .trim()
+    .split(/[\s|]+/).length
   ok(words <= 1300, `README.md has ${words} words. Move some to a page of docs.`)
 })
 
