@@ -8,7 +8,7 @@ import { bundleWithFault } from '../../scripts/simulate/faulty-bundle.ts'
 import { plantedBugs } from '../../services/quorate/simulation/planted-bugs.ts'
 import { seededFaults } from '../../services/quorate/simulation/seeded-faults.ts'
 
-/** Any other error than a failed check or call only shows that the fault or the scenario is broken. */
+/** Any other error than a failed check, call or assertion of the client only shows that the fault or the scenario is broken. */
 const play = `
   const { scenarios } = await import(process.argv[1])
   const [[, scenario], other] = Object.entries(scenarios).filter(([name]) => name.startsWith(process.argv[2]))
@@ -23,7 +23,7 @@ for (const [name, { scenario }] of Object.entries(seededFaults))
       ['--input-type=module', '--eval', play, file, scenario],
       { encoding: 'utf8' },
     )
-    match(stdout, /^(AssertionError|ServiceError|Error: Not within)/, stdout + stderr)
+    match(stdout, /^(AssertionError|ServiceError|Error: Not within|Error: This is a bug)/, stdout + stderr)
   })
 
 for (const [name, { report }] of Object.entries(plantedBugs))
