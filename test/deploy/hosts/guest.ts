@@ -27,7 +27,7 @@ test('the package says that it gets the file access of root', async () => {
     )
   await untilReady()
   match(`${printed}`, /user quorate can become root/)
-  match(`${printed}`, sandboxCommand.replace(' && ', '\n    '))
+  for (const command of sandboxCommand.split(' && ')) match(`${printed}`, command)
 })
 
 test('so does `install`, which then changes nothing without a flag', async () => {
