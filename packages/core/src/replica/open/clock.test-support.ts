@@ -6,31 +6,32 @@ interface Timer {
   readonly fire: () => void
 }
 
-const startWallMs = 1_790_000_000_000
-
-/** A clock that advances only when nothing else happens, so that a run does not depend on the speed of the host. */
-export class IdleClock implements Clock {
-  #nowMs = 0
-  readonly #timers = new Set<Timer>()
+/** Keeps the time and the timers. A subclass decides when the time advances. */
+abstract class SteppedClock implements Clock {
+  protected nowMs = 0
+  protected readonly timers: Set<Timer> = new Set()
 
   monotonicMs(): number {
-    return this.#nowMs
+    return this.nowMs
   }
 
   wallMs(): number {
-    return startWallMs + this.#nowMs
+    return 1_790_000_000_000 + this.nowMs
   }
 
   setTimer(delayMs: number, fire: () => void): () => void {
-    const timer = { atMs: this.#nowMs + delayMs, fire }
-    this.#timers.add(timer)
-    return () => this.#timers.delete(timer)
+    const timer = { atMs: this.nowMs + delayMs, fire }
+    this.timers.add(timer)
+    return () => this.timers.delete(timer)
   }
+}
 
+/** A clock that advances only when nothing else happens, so that a run does not depend on the speed of the host. */
+export class IdleClock extends SteppedClock {
   advance(): void {
-    const next = [...this.#timers].reduce((first, timer) => (timer.atMs < first.atMs ? timer : first))
-    this.#timers.delete(next)
-    this.#nowMs = Math.max(this.#nowMs, next.atMs)
+    const next = [...this.timers].reduce((first, timer) => (timer.atMs < first.atMs ? timer : first))
+    this.timers.delete(next)
+    this.nowMs = Math.max(this.nowMs, next.atMs)
     next.fire()
   }
 }
@@ -41,33 +42,22 @@ const turnMs = 0.1
  * A clock that advances by a fixed step in each turn of the event loop, while a timer is set. A pause of the process takes
  * no time on it. So no round times out on a busy host, and a test sees only the epochs that it causes.
  */
-export class TurnClock implements Clock {
-  #nowMs = 0
+export class TurnClock extends SteppedClock {
   #isRunning = false
-  readonly #timers = new Set<Timer>()
 
-  monotonicMs(): number {
-    return this.#nowMs
-  }
-
-  wallMs(): number {
-    return startWallMs + this.#nowMs
-  }
-
-  setTimer(delayMs: number, fire: () => void): () => void {
-    const timer = { atMs: this.#nowMs + delayMs, fire }
-    this.#timers.add(timer)
+  override setTimer(delayMs: number, fire: () => void): () => void {
+    const cancel = super.setTimer(delayMs, fire)
     if (!this.#isRunning) void this.#run()
-    return () => this.#timers.delete(timer)
+    return cancel
   }
 
   async #run(): Promise<void> {
     this.#isRunning = true
-    while (this.#timers.size > 0) {
+    while (this.timers.size > 0) {
       await turn()
-      this.#nowMs += turnMs
-      for (const timer of [...this.#timers])
-        if (timer.atMs <= this.#nowMs && this.#timers.delete(timer)) timer.fire()
+      this.nowMs += turnMs
+      for (const timer of [...this.timers])
+        if (timer.atMs <= this.nowMs && this.timers.delete(timer)) timer.fire()
     }
     this.#isRunning = false
   }
