@@ -10,6 +10,8 @@ const describeType = (value: unknown): string => (value === null ? 'null' : type
 export function signalOptionProblem(options: unknown): string | null {
   if (typeof options !== 'object' || options === null)
     return `The options must be an object, such as { signal } (got ${describeType(options)})`
+  if (Symbol.iterator in options)
+    return 'The options must be an object, such as { signal } (got a collection)'
   if (isSignal(options)) return 'The options are a bare AbortSignal. Pass it as { signal }'
   if (options instanceof AbortController)
     return 'The options are an AbortController. Pass its signal as { signal }'
