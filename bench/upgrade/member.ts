@@ -15,6 +15,8 @@ export interface Observed {
 
 const rowsInCommand = 1000
 const writeEveryMs = 20
+/** A group that has not switched after this time never will, and fails the benchmark. */
+const switchMsMax = 600_000
 
 const v1 = defineMachine({
   name: 'people',
@@ -92,6 +94,10 @@ await serveCommands({
   },
   start() {
     observed = observe()
+  },
+  async untilSwitched() {
+    const signal = AbortSignal.timeout(switchMsMax)
+    while (newer?.version !== 2) await sleep(writeEveryMs, undefined, { signal })
   },
   stop() {
     isWriting = false
