@@ -81,9 +81,13 @@ async function backUpUnderLoad(cluster: CorosyncCluster): Promise<ReadonlyMap<st
   await waitUntil(() => writers.every(({ confirmed }) => confirmed >= 200))
   const before = new Map(writers.map(({ prefix, confirmed }) => [prefix, confirmed]))
   const url = `http://${cluster.node(2).address}:8090`
-  await run(cluster.node(3), 'backup', file, '--url', url, '--token', token)
-  stop.abort()
-  await Promise.all(writers.map(({ ended }) => ended))
+  try {
+    await run(cluster.node(3), 'backup', file, '--url', url, '--token', token)
+  } finally {
+    // A writer whose client is closed would end the process, and hide why the backup has failed.
+    stop.abort()
+    await Promise.all(writers.map(({ ended }) => ended))
+  }
   for (const { prefix, confirmed } of writers)
     ok(confirmed > (before.get(prefix) ?? confirmed) + 1, `${prefix} wrote nothing during the backup`)
   return before
