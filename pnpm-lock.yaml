@@ -296,7 +296,7 @@ importers:
         specifier: 9.9.3
         version: 9.9.3(supports-color@7.2.0)
       '@peculiar/asn1-schema':
-        specifier: 3.1.1
+        specifier: ^3.1.1
         version: 3.1.1(asn1js@4.1.0)
       '@peculiar/x509':
         specifier: 3.1.0
@@ -323,7 +323,7 @@ importers:
         specifier: workspace:*
         version: link:../storage
       asn1js:
-        specifier: 4.1.0
+        specifier: ^4.1.0
         version: 4.1.0
       commander:
         specifier: 14.0.3
