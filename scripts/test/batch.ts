@@ -8,6 +8,8 @@ import { root } from '../root.ts'
 const worker = fileURLToPath(new URL('worker.mjs', import.meta.url))
 /** The worker prints this between two files. */
 const separator = '<next-file/>'
+/** `strict-uvu.js` prints this when a test or hook starts or ends. */
+const progressMark = '<running>'
 /** Time for a test file to stop what it has started, between SIGTERM and SIGKILL. */
 const killGraceMs = 10_000
 
@@ -24,7 +26,7 @@ export interface FileResult {
 }
 
 export interface BatchOptions {
-  /** Timeout of each file. */
+  /** Timeout of each test or hook. It also limits the time before a file's first test, and after its last one. */
   readonly timeoutMs: number
   /** Once it has fired, no further process starts. */
   readonly signal: AbortSignal
@@ -63,6 +65,10 @@ async function runWorker(files: readonly string[], { timeoutMs, onResult }: Batc
     setTimeout(stop, timeoutMs + killGraceMs, 'SIGKILL'),
   ]
 
+  function restartTimers(): void {
+    for (const timer of timers) timer.refresh()
+  }
+
   function finishFile(output: string, end: FileResult['end']): void {
     const path = files[finished] as string
     const durationMs = performance.now() - startedMs
@@ -70,10 +76,11 @@ async function runWorker(files: readonly string[], { timeoutMs, onResult }: Batc
     finished += 1
     startedMs = performance.now()
     hasTimedOut = false
-    for (const timer of timers) timer.refresh()
+    restartTimers()
   }
 
   child.stdout.setEncoding('utf8').on('data', (text: string) => {
+    if (!hasTimedOut && text.includes(progressMark)) restartTimers()
     const outputs = (unattributed + text).split(separator)
     unattributed = outputs.pop() as string
     for (const output of outputs) finishFile(output, 0)

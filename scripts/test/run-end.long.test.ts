@@ -18,6 +18,10 @@ test('a file that hangs is stopped and its test is named, even if it keeps the C
   match(output, /, 3 failed\n$/)
 })
 
+test('a file may take longer than the timeout, as long as its tests keep finishing', async () => {
+  match(await outputOf(startRun(10_000, 'many-slow')), /\n12 passed, 0 failed\n$/)
+})
+
 /** Waits until the fixture has started its daemon. Returns the mark with which `markedProcesses` finds the run. */
 async function untilDaemonRuns(run: ChildProcess): Promise<string> {
   const mark = `${process.env['QUORATE_TEST_RUN'] ?? ''}/${run.pid}-`

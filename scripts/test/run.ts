@@ -7,7 +7,7 @@ import { endProcesses, markProcesses, untilEnded } from './processes.ts'
 import { type Counts, Report } from './report.ts'
 
 export interface RunOptions {
-  /** Time limit of one test file, which only catches a hang. 15 minutes by default. */
+  /** Time limit of one test, which only catches a hang. 15 minutes by default. */
   readonly timeoutMs?: number
   /** Time in ms for leftover processes to end by themselves after the tests. 30,000 by default. */
   readonly leftoversMs?: number
