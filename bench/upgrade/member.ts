@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { defineMachine, openReplica, Table } from '@quorate/core'
 import { cpgTransport } from '@quorate/cpg-transport'
 import { openStorage } from '@quorate/storage'
+import { waitUntil } from '../../test/support/wait-until.ts'
 import { serveCommands } from '../support/line-program.ts'
 
 /** What a client of this replica has seen. */
@@ -95,10 +96,7 @@ await serveCommands({
   start() {
     observed = observe()
   },
-  async untilSwitched() {
-    const signal = AbortSignal.timeout(switchMsMax)
-    while (newer?.version !== 2) await sleep(writeEveryMs, undefined, { signal })
-  },
+  untilSwitched: () => waitUntil(() => newer?.version === 2, 'the switch to version 2', switchMsMax),
   stop() {
     isWriting = false
     return observed
