@@ -20,6 +20,8 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
         text: 'this.node.read(timed)',
         becomes: 'this.node.replica.status.primary ? timed(this.node.state) : this.node.read(timed)',
       },
+      // Watches share that method, and must keep their barrier. Otherwise, their checks could fail before those of queries.
+      { file: `${dispatch}/watches/open-watch.ts`, text: 'await call.read(', becomes: 'await node.read(' },
     ],
   },
   'watch-skips-barrier': {
