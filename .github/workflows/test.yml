@@ -46,7 +46,7 @@ jobs:
   test-all:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-24.04
-    timeout-minutes: 240
+    timeout-minutes: 360
     container:
       image: node:20.19-bookworm
       options: --privileged --init --shm-size 2g
