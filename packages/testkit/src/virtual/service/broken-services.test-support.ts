@@ -1,5 +1,6 @@
 // A small service with one bug at a time. The variable BUG chooses it, and EXPECTED lets the simulation expect its error.
 
+import { connect } from '@quorate/client'
 import { defineMachine, Table } from '@quorate/core'
 import { defineService } from '@quorate/server'
 import { z } from 'zod'
@@ -92,11 +93,12 @@ const v2 = defineService({
 /** It ignores failures, as a careless test does. The simulation must notice the bugs automatically. */
 const createCaller = (token: string): SimulatedCaller<typeof v1> => ({
   token,
-  async act({ client, random }) {
+  async act({ client, options, random }) {
     const seat = `A${random.below(1_000)}`
     const watch = async (): Promise<void> => {
       for await (const _ of client.watch.sold()) return
     }
+    if (bug === 'a second client') await connect<typeof v1>(options.urls, options).submit.hold(`B${seat}`)
     await Promise.allSettled([
       client.submit.hold(seat).then(() => client.submit.buy(seat)),
       client.query.sold(),

@@ -15,7 +15,10 @@ export interface Acting<S extends AnyService> {
   readonly name: string
   /** The caller's connection. The seed chooses its way to the nodes, and whether it has a WebSocket. */
   readonly client: Connection<S>
-  /** Its options, for further clients such as a `LockClient`. */
+  /**
+   * Its options, for further clients such as a `LockClient`. The simulation does not count their calls. So a command that
+   * both they and `client` submit seems to be applied too often.
+   */
   readonly options: ClientOptions
   readonly random: Random
   /** Fires after the final `check`. An action that runs for ever, such as a watch, must stop then. */

@@ -62,13 +62,12 @@ export class Outcomes {
     const others = [...this.#calls].filter(([name]) => !isPlainCommand(service, name))
     const slack = others.reduce((sum, [, { submitted, unapplied }]) => sum + submitted - unapplied, 0)
     for (const [name, { submitted, succeeded, unapplied, hasOwnKeys }] of this.#calls) {
+      if (hasOwnKeys || !isPlainCommand(service, name)) continue
       const times = applied.filter((each) => each.name === name && each.caller !== undefined).length
-      if (
-        !hasOwnKeys &&
-        isPlainCommand(service, name) &&
-        (times < succeeded || times > submitted - unapplied + slack)
-      )
-        return `The group has applied '${name}' ${times} times. But of its ${submitted} calls, ${succeeded} have succeeded, and ${unapplied} have failed as 'unapplied'`
+      const violation = `The group has applied '${name}' ${times} times. But of its ${submitted} calls, ${succeeded} have succeeded, and ${unapplied} have failed as 'unapplied'`
+      if (times < succeeded) return violation
+      if (times > submitted - unapplied + slack)
+        return `${violation}.\nThe simulation counts only the calls of a caller's 'client'. If another client submits '${name}', use 'client' there, too`
     }
     return undefined
   }

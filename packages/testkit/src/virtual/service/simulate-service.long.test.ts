@@ -80,6 +80,10 @@ test('an upgrade that cannot be played is an error', async () => {
   match(await play('nothing to upgrade'), "has no 'previous'")
 })
 
+test('the report explains a command that a second client has also submitted', async () => {
+  match(await play('a second client'), /applied 'hold'.*counts only the calls of a caller's 'client'/s)
+})
+
 test('an expected error passes, but hides no other', async () => {
   process.env['EXPECTED'] = 'a bug in timers'
   is(await play('timers'), 'passes')
