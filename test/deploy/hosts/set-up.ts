@@ -29,7 +29,7 @@ export function hostSuite(name: string): ReturnType<typeof clusterTest> {
 
 export const deployPage = readPage('deploy.md')
 export const clusterPage = readPage('cluster.md')
-const cases = ['deploy.md', 'cluster.md', 'pacemaker.md'].flatMap(readCases)
+const cases = ['deploy.md', 'cluster.md', 'pacemaker.md', 'application.md'].flatMap(readCases)
 const casesRun = new Set<string>()
 
 export const casesNotRun = (): string[] =>
