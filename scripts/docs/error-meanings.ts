@@ -36,7 +36,8 @@ export const responseMeanings: Readonly<Record<string, string>> = {
   'no-such-method': 'The path does not accept this method.',
   'votes-elsewhere': 'The host cannot be removed, because it votes in the group of another service.',
   'no-such-node': 'There is no node with this id.',
-  'no-such-route': 'There is no such path. `/openapi.json` lists all paths.',
+  'no-such-route':
+    'There is no such path. `/openapi.json` lists the paths of the service, and `/admin/openapi.json` the built-in ones.',
   'no-voter': '`quorate fenced`: the node does not vote, so the report is needless.',
   'no-witness': '`quorate fenced`: the fenced node may have changes that the others lack. Start it again.',
   'node-down': 'This node of the playground is down. Restart it first.',

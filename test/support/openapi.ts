@@ -50,10 +50,14 @@ export interface Route {
   readonly prefixes: unknown
 }
 
+/** Returns the paths of both OpenAPI documents of a node: those of its service, and the built-in ones. */
+export async function readPaths<Described>(url: string): Promise<Record<string, Record<string, Described>>> {
+  const read = async (path: string) => ((await (await fetch(url + path)).json()) as { paths: object }).paths
+  return { ...(await read('/admin/openapi.json')), ...(await read('/openapi.json')) }
+}
+
 export async function readRoutes(url: string): Promise<Route[]> {
-  const { paths } = (await (await fetch(`${url}/openapi.json`)).json()) as {
-    paths: Record<string, Record<string, Operation>>
-  }
+  const paths = await readPaths<Operation>(url)
   return Object.entries(paths).flatMap(([template, operations]) =>
     Object.entries(operations).map(
       ([method, { parameters = [], requestBody, 'x-role': role, 'x-prefixes': prefixes }]) => {

@@ -61,7 +61,7 @@ test('requests without a valid token are refused, except for health, metrics and
     equal([response.statusCode, response.json().error.code], [401, 'unauthorized'])
     equal([response.headers['www-authenticate'], response.headers['quorate-node']], ['Bearer', '1'])
   }
-  for (const path of ['/healthz', '/readyz', '/metrics', '/openapi.json'])
+  for (const path of ['/healthz', '/readyz', '/metrics', '/openapi.json', '/admin/openapi.json'])
     is(await statusOf(context, {}, path), 200, path)
 })
 

@@ -7,7 +7,7 @@ import { z } from 'zod'
 import { checkProven } from '../access/admission.ts'
 import { allow } from '../adapters/http/access.ts'
 import type { RouteHost } from '../adapters/http/hand-written.ts'
-import { failures, type Routes } from '../adapters/http/schemas.ts'
+import { builtIn, failures, type Routes } from '../adapters/http/schemas.ts'
 import { RequestError } from '../errors.ts'
 import { Quota } from '../overload/limits.ts'
 
@@ -27,6 +27,7 @@ export function backupRoute(app: Routes, { node, keepState }: RouteHost): void {
     '/backup',
     {
       schema: {
+        tags: builtIn,
         summary:
           'Returns a backup with everything that was confirmed before this request. Needs a proven identity',
         response: { 200: { content: { [backupType]: { schema: z.any() } } }, ...failures },

@@ -10,7 +10,9 @@ test('the OpenAPI document describes the parameters and answers of every route',
 }) => {
   const { body: document } = await ask('GET', '/openapi.json')
   is(document.openapi, '3.1.0')
-  const operations = Object.entries<Record<string, Operation>>(document.paths).flatMap(([path, methods]) =>
+  const { body: builtIn } = await ask('GET', '/admin/openapi.json')
+  const paths = { ...document.paths, ...builtIn.paths }
+  const operations = Object.entries<Record<string, Operation>>(paths).flatMap(([path, methods]) =>
     Object.entries(methods).map(([method, operation]) => ({
       path,
       name: `${method.toUpperCase()} ${path}`,

@@ -41,8 +41,8 @@ const readOpenApi: Query<undefined, OpenApi> =
   async (_, { signal }) =>
     resultOf(await nodes.ask(() => ({ method: 'GET', path: '/openapi.json' }), { signal }))
 
-/** These commands manage the group, and are no part of a user's service. */
-const isAdministrative = (name: string): boolean => /^(admin|cluster)\//.test(name)
+/** These commands manage the hosts, and are no part of a user's service. */
+const isAdministrative = (name: string): boolean => name.startsWith('cluster/')
 
 export function useCommands(): Fetched<readonly ExposedCommand[]> {
   // During an upgrade, another node may have other commands.

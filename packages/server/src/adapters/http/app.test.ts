@@ -6,7 +6,7 @@ import { text } from 'node:stream/consumers'
 import { countPolls } from '@quorate/test-support/count-polls'
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
-import { equal, is, match } from 'uvu/assert'
+import { equal, is, match, ok } from 'uvu/assert'
 import { type CounterGroup, openCounters, patientLimits } from '../../counter.test-support.ts'
 
 interface Context {
@@ -21,18 +21,39 @@ test.before(async (context) => {
 })
 test.after(({ group }) => group.close())
 
-test('only routes with a given format are hand-written, and only some of these are public', async ({
+const listPaths = async (group: CounterGroup, url: string): Promise<[path: string, methods: object][]> =>
+  Object.entries((await group.node(1).app.inject(url)).json().paths)
+
+test("the service's OpenAPI document has only its own operations and routes", async ({ group }) => {
+  const paths = (await listPaths(group, '/openapi.json')).map(([path]) => path)
+  ok(paths.includes('/commands/add'))
+  equal(paths.filter((path) => !/^\/(commands|queries|watches)\/\w+$/.test(path)).sort(), [
+    '/broken',
+    '/value',
+  ])
+})
+
+test('only built-in routes with a given format are hand-written, and only some of these are public', async ({
   group,
 }) => {
-  const { paths } = (await group.node(1).app.inject('/openapi.json')).json()
-  const open = ['/healthz', '/metrics', '/openapi.json', '/readyz', '/tls/ca', '/websocket']
-  const all = Object.keys(paths).sort()
+  const paths = new Map(await listPaths(group, '/admin/openapi.json'))
+  const open = [
+    '/admin/openapi.json',
+    '/healthz',
+    '/metrics',
+    '/openapi.json',
+    '/readyz',
+    '/tls/ca',
+    '/websocket',
+  ]
+  const all = [...paths.keys()].sort()
+  ok(all.includes('/commands/admin/drain'))
   equal(
-    all.filter((path) => !/^\/(commands|queries|watches)/.test(path)),
-    ['/backup', '/broken', ...open, '/value'].sort(),
+    all.filter((path) => !/^\/(commands|queries|watches)\/admin\//.test(path)),
+    ['/backup', ...open].sort(),
   )
   equal(
-    all.filter((path) => JSON.stringify(paths[path]).includes('"security":[]')),
+    all.filter((path) => JSON.stringify(paths.get(path)).includes('"security":[]')),
     open,
   )
 })

@@ -28,7 +28,7 @@ import { endLines, handleFailures, handleUnparsable, jsonLine } from './failures
 import { isOwnPage, type OwnNames } from './foreign-page.ts'
 import { addHandWrittenRoutes } from './hand-written.ts'
 import { measureRequests } from './metrics.ts'
-import { describeRoutes } from './openapi.ts'
+import { addDocumentRoutes, describeRoutes } from './openapi.ts'
 import { addOperationRoutes } from './operations.ts'
 import { pageRoutes } from './page.ts'
 import { Port } from './port.ts'
@@ -130,6 +130,7 @@ export async function openApp(node: ServiceNode, options: AppOptions): Promise<H
     await app.register(async (own: Routes) => addOperationRoutes(own, dispatcher))
     addWebSocketRoute(app, { ...shared, dispatcher, failures, names, observe, closing: closing.signal })
     pageRoutes(app)
+    addDocumentRoutes(app)
     await addHandWrittenRoutes(app, dispatcher, { ...options, rpc })
     rejectMethods()
     // The last hook runs first: the routes close only after their last connection.

@@ -20,7 +20,8 @@ export function handleFailures(app: FastifyInstance, failures: Failures): void {
     return reply.code(failure.status).headers(failure.headers).send(formatFailure(failure))
   })
   app.setNotFoundHandler(({ method, url }) => {
-    const hint = 'see GET /openapi.json. If a name has a slash, send it in the query, as in /keys/-?name=a/b'
+    const hint =
+      'see GET /openapi.json and /admin/openapi.json. If a name has a slash, send it in the query, as in /keys/-?name=a/b'
     throw new RequestError(404, 'no-such-route', `There is no ${method} ${url} here; ${hint}`)
   })
 }

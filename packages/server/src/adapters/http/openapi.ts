@@ -1,4 +1,4 @@
-// The OpenAPI document.
+// The two OpenAPI documents: one for the service, and one for the operations and routes that every node has.
 
 import swagger from '@fastify/swagger'
 import type { Schema } from '@quorate/core'
@@ -7,12 +7,14 @@ import { jsonSchemaTransform } from 'fastify-type-provider-zod'
 import { z } from 'zod'
 import type { Rule } from '../../access/rules.ts'
 import type { Target } from '../../dispatch/services.ts'
+import { adminNamespace } from '../../service/define-service.ts'
 import { isVoid } from '../../service/schemas.ts'
+import { allow } from './access.ts'
 import { idempotencyHeaders } from './idempotency.ts'
 import { namesParameter } from './read-requests.ts'
-import { failures } from './schemas.ts'
+import { builtIn, failures, type Routes } from './schemas.ts'
 
-/** Registers the OpenAPI document, which is generated from the schemas of the routes. Call it before adding routes. */
+/** Collects the schemas of the routes for the OpenAPI documents. Call it before adding routes. */
 export async function describeRoutes(app: FastifyInstance, title: string): Promise<void> {
   await app.register(swagger, {
     openapi: {
@@ -36,6 +38,35 @@ export async function describeRoutes(app: FastifyInstance, title: string): Promi
       return { schema: { ...schema, querystring }, url }
     },
   })
+}
+
+/** Serves `/openapi.json` and `/admin/openapi.json`. */
+export function addDocumentRoutes(app: Routes): void {
+  const documents = [
+    { url: '/openapi.json', summary: 'The OpenAPI document of the service', isAdmin: false },
+    { url: '/admin/openapi.json', summary: 'This document', isAdmin: true },
+  ]
+  for (const { url, summary, isAdmin } of documents) {
+    const schema = { tags: builtIn, summary, response: { 200: z.looseObject({}), ...failures } }
+    let document: string | undefined
+    app.get(url, { schema, ...allow(null) }, (_, reply) => {
+      // Creating a document keeps the node busy, and anybody may request it, so it is created only once.
+      document ??= formatDocument(app, isAdmin)
+      const text = document
+      reply.type('application/json; charset=utf-8').serializer(() => text)
+      return {}
+    })
+  }
+}
+
+function formatDocument(app: FastifyInstance, isAdmin: boolean): string {
+  const { info, paths = {}, ...shared } = app.swagger()
+  const hasAdminTag = ({ tags }: { readonly tags?: readonly string[] }) => tags?.includes(adminNamespace)
+  const own = Object.entries(paths as Record<string, object>).filter(
+    ([, methods]) => Object.values(methods).some(hasAdminTag) === isAdmin,
+  )
+  const title = isAdmin ? `${info.title}: built-in operations` : info.title
+  return JSON.stringify({ ...shared, info: { ...info, title }, paths: Object.fromEntries(own) })
 }
 
 const isPublic = ({ config }: RouteOptions): boolean => config?.role === null
@@ -67,6 +98,7 @@ function describeOperation(
     schema: {
       ...document.schema,
       summary,
+      ...(service.namespace === adminNamespace && { tags: builtIn }),
       ...(headers && { headers }),
       response: { ...rejected, ...failures },
     },

@@ -10,6 +10,7 @@ import type {
 } from 'fastify'
 import type { ZodTypeProvider } from 'fastify-type-provider-zod'
 import { z } from 'zod'
+import { adminNamespace } from '../../service/define-service.ts'
 import { strict } from '../../service/schemas.ts'
 
 /** The fastify application. It derives the types of requests and responses from their zod schemas. */
@@ -44,3 +45,6 @@ const failure = z.object({ error: z.looseObject({ code: z.string(), message: z.s
 
 /** The errors of a route. Each route adds them to its `response`. */
 export const failures = { default: failure } as const
+
+/** The `tags` of a route that every node has. They move it from the service's OpenAPI document to that of `admin`. */
+export const builtIn: readonly string[] = [adminNamespace]

@@ -313,6 +313,6 @@ function rejectPath(path: string): never {
   throw new RequestError(
     404,
     'no-such-route',
-    `There is no operation ${path.slice(0, 200)} here; see GET /openapi.json`,
+    `There is no operation ${path.slice(0, 200)} here; see GET /openapi.json and /admin/openapi.json`,
   )
 }

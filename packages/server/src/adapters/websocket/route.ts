@@ -12,7 +12,7 @@ import { PacedSocket } from '../../overload/paced-socket.ts'
 import { allow } from '../http/access.ts'
 import { releaseSocket } from '../http/bound-clients.ts'
 import { denialOfForeignOrigin } from '../http/foreign-page.ts'
-import { failures, type Routes } from '../http/schemas.ts'
+import { builtIn, failures, type Routes } from '../http/schemas.ts'
 import type { WebSocketOptions } from './call.ts'
 import { WebSocketConnection } from './connection.ts'
 
@@ -33,7 +33,7 @@ export function addWebSocketRoute(app: Routes, options: WebSocketOptions): void 
   const summary = 'Opens a WebSocket for calls. Without an upgrade, responds as a sign of life'
   app.get(
     webSocketPath,
-    { schema: { summary, response: { 200: z.object({}), ...failures } }, ...allow(null) },
+    { schema: { tags: builtIn, summary, response: { 200: z.object({}), ...failures } }, ...allow(null) },
     ({ raw: request }, reply) => {
       if (options.closing.aborted) throw new QuorateError('Closed', 'This node is shutting down')
       if (request.headers.upgrade?.toLowerCase() !== 'websocket')

@@ -1,10 +1,10 @@
-// Health, metrics and the OpenAPI document. Load balancers and monitors need no token.
+// Health and metrics. Load balancers and monitors need no token.
 
 import { QuorateError } from '@quorate/core'
 import type { Registry } from 'prom-client'
 import { z } from 'zod'
 import { allow } from '../../adapters/http/access.ts'
-import { failures, type Routes } from '../../adapters/http/schemas.ts'
+import { builtIn, failures, type Routes } from '../../adapters/http/schemas.ts'
 import { RequestError } from '../../errors.ts'
 import type { ServiceNode } from '../../service/service-node.ts'
 import { whyNot } from '../status/operator-messages.ts'
@@ -15,6 +15,7 @@ export function monitoringRoutes(app: Routes, node: ServiceNode, collectMetrics:
     '/healthz',
     {
       schema: {
+        tags: builtIn,
         summary: 'Performs a linearizable read to check that the group responds',
         response: { 200: z.object({ healthy: z.literal(true) }), ...failures },
       },
@@ -40,6 +41,7 @@ export function monitoringRoutes(app: Routes, node: ServiceNode, collectMetrics:
     '/readyz',
     {
       schema: {
+        tags: builtIn,
         summary: 'Tells load balancers whether to send clients here',
         response: { 200: z.object({ ready: z.literal(true) }), ...failures },
       },
@@ -59,27 +61,12 @@ export function monitoringRoutes(app: Routes, node: ServiceNode, collectMetrics:
     '/metrics',
     {
       schema: {
+        tags: builtIn,
         summary: 'Metrics for Prometheus',
         response: { 200: { content: { 'text/plain': { schema: z.string() } } }, ...failures },
       },
       ...allow(null),
     },
     async (_, reply) => reply.type(node.metrics.contentType).send(await collectMetrics().metrics()),
-  )
-
-  let document: string | undefined
-  app.get(
-    '/openapi.json',
-    {
-      schema: { summary: 'This document', response: { 200: z.looseObject({}), ...failures } },
-      ...allow(null),
-    },
-    (_, reply) => {
-      // Creating the document keeps the node busy, and anybody may request it. So it is created only once.
-      document ??= JSON.stringify(app.swagger())
-      const text = document
-      reply.type('application/json; charset=utf-8').serializer(() => text)
-      return {}
-    },
   )
 }

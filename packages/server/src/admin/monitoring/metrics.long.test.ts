@@ -2,11 +2,11 @@
 
 import { defineMachine, MemoryNetwork, QuorateError } from '@quorate/core'
 import { openStorage } from '@quorate/storage'
+import { temporaryFolder } from '@quorate/test-support/temporary-folder'
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { Registry } from 'prom-client'
 import { test } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
-import { temporaryFolder } from '../../../../../scripts/temporary-folder.ts'
 import { DevGroup } from '../../node/dev-group.ts'
 import { type OpenNode, openNode } from '../../node/node.ts'
 import { defineService } from '../../service/define-service.ts'

@@ -5,7 +5,7 @@ import { z } from 'zod'
 import { checkProven } from '../../access/admission.ts'
 import { hashCertificate } from '../../access/tokens.ts'
 import { allow } from '../../adapters/http/access.ts'
-import { failures, type Routes } from '../../adapters/http/schemas.ts'
+import { builtIn, failures, type Routes } from '../../adapters/http/schemas.ts'
 import { deleteCa, ensureCa, findCa, loadCertificates } from '../../adapters/tls/ca.ts'
 import type { Certified } from '../../adapters/tls/certificates.ts'
 import { RequestError } from '../../errors.ts'
@@ -30,6 +30,7 @@ export function caRoute(app: Routes, node: ServiceNode): void {
     '/tls/ca',
     {
       schema: {
+        tags: builtIn,
         summary: "Returns the certificate of the group's CA in PEM, as this node knows it",
         response: { 200: { content: { 'text/plain': { schema: z.string() } } }, ...failures },
       },
