@@ -1,6 +1,6 @@
 // Exports of `@quorate/client/internal`: what only our own packages need. Any release may change them.
 
-export { formatBytes, TransientMap } from '@quorate/lease/internal'
+export { TransientMap } from '@quorate/lease/internal'
 export { type InputOf, type ResultOf, ServiceCalls } from './base/calls.ts'
 export { backupType } from './base/channels/http-channel.ts'
 export {
@@ -26,3 +26,4 @@ export { policies } from './base/retry/policies.ts'
 export { readBatches } from './base/streams/watches.ts'
 export { type Codec, fromPlainForm, plainJson, typedJson } from './base/values.ts'
 export { connectAdmin, connectThrough } from './connect.ts'
+export { formatBytes } from './format-bytes.ts'
