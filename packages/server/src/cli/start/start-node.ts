@@ -37,7 +37,7 @@ export interface StartedNode<M extends Machine> extends AsyncDisposable {
 
 /**
  * Starts a node on this host's Corosync, with the defaults of `serve`. It reads no arguments, handles no signals, and
- * never calls `process.exit`. It does not wait for a majority: `node.replica.ready()` does.
+ * never calls `process.exit`. It does not wait for the other nodes: `node.replica.ready()` does.
  *
  * ```ts
  * await using node = await startNode(lockService, { storage: '/var/lib/shop' })
