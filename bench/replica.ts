@@ -2,9 +2,9 @@
 // and reads. docs/performance.md explains the results.
 
 import { setTimeout as sleep } from 'node:timers/promises'
+import { temporaryFolder } from '@quorate/test-support/temporary-folder'
 import { type ClusterNode, CorosyncCluster } from '@quorate/testkit'
 import type { Bench, BenchContext, Efforts, Row } from '../scripts/bench/bench.ts'
-import { temporaryFolder } from '../scripts/temporary-folder.ts'
 import { measureReads } from './replica/reads.ts'
 import type { Measured } from './support/callers.ts'
 import { compilePeer } from './support/compile.ts'

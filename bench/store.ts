@@ -3,8 +3,8 @@
 
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { temporaryFolder } from '@quorate/test-support/temporary-folder'
 import type { Bench, Efforts } from '../scripts/bench/bench.ts'
-import { temporaryFolder } from '../scripts/temporary-folder.ts'
 import { Stores } from './store/stores.ts'
 import { BenchCluster } from './support/bench-cluster.ts'
 import { row } from './support/figures.ts'

@@ -1,9 +1,9 @@
 // Compares the CPG transport with a C program on libcpg. docs/performance.md explains the results.
 
 import { readFileSync } from 'node:fs'
+import { temporaryFolder } from '@quorate/test-support/temporary-folder'
 import { CorosyncCluster } from '@quorate/testkit'
 import type { Bench, BenchContext, BenchResult, Efforts, Row } from '../scripts/bench/bench.ts'
-import { temporaryFolder } from '../scripts/temporary-folder.ts'
 import { type CompiledPeer, compilePeer, packageVersion, run } from './support/compile.ts'
 import { row } from './support/figures.ts'
 import { schedulingClass, sourceCommand } from './support/line-program.ts'

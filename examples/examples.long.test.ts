@@ -3,13 +3,13 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { readdirSync, readFileSync } from 'node:fs'
 import { clusterTest } from '@quorate/test-support/cluster-test'
+import { temporaryFolder } from '@quorate/test-support/temporary-folder'
 import { follow } from '@quorate/test-support/terminal'
+import { run } from '@quorate/test-support/tools'
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { CorosyncCluster } from '@quorate/testkit'
 import { test } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
-import { temporaryFolder } from '../scripts/temporary-folder.ts'
-import { run } from '../scripts/tools.ts'
 
 const onDaemons = clusterTest('the examples on real daemons')
 const folder = temporaryFolder('examples')

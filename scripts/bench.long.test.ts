@@ -2,10 +2,10 @@
 
 import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
+import { root } from '@quorate/test-support/workspace'
 import { clusterUnavailable } from '@quorate/testkit'
 import { test } from 'uvu'
 import { is, match } from 'uvu/assert'
-import { root } from './root.ts'
 
 function bench(...arguments_: string[]) {
   return benchWith({}, ...arguments_)

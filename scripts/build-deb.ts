@@ -14,11 +14,11 @@ import {
 import { type FileHandle, open } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { programForThisHost } from '@quorate/privileged'
+import { temporaryFolder } from '@quorate/test-support/temporary-folder'
+import { run, tool } from '@quorate/test-support/tools'
+import { root } from '@quorate/test-support/workspace'
 import { build } from 'vite'
 import { createManPages } from './docs/man-pages.ts'
-import { root } from './root.ts'
-import { temporaryFolder } from './temporary-folder.ts'
-import { run, tool } from './tools.ts'
 
 const program = join(root, 'services/quorate')
 

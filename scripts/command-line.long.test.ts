@@ -2,9 +2,9 @@
 
 import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
+import { root } from '@quorate/test-support/workspace'
 import { test } from 'uvu'
 import { is, match } from 'uvu/assert'
-import { root } from './root.ts'
 
 function call(program: string, argument: string) {
   const all = [...process.execArgv, join(root, `scripts/${program}.ts`), argument]

@@ -3,12 +3,12 @@
 
 import { join } from 'node:path'
 import { createCli, main, UsageError } from '@quorate/server/internal/command-line'
-import { root } from './root.ts'
-import { temporaryFolder } from './temporary-folder.ts'
+import { temporaryFolder } from '@quorate/test-support/temporary-folder'
+import { run, tool } from '@quorate/test-support/tools'
+import { unpackCorosync } from '@quorate/test-support/unpack-corosync'
+import { root } from '@quorate/test-support/workspace'
 import { noTests, selectTests } from './test/files.ts'
 import { runTests } from './test/run.ts'
-import { run, tool } from './tools.ts'
-import { unpackCorosync } from './unpack-corosync.ts'
 
 const reporters = ['text', 'lcov', 'html'].flatMap((name) => ['--reporter', name])
 const sources = [

@@ -4,8 +4,8 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
 import { createCli, main, UsageError } from '@quorate/server/internal/command-line'
+import { root } from '@quorate/test-support/workspace'
 import { installUnpublished } from './checks/packages/tarballs.ts'
-import { root } from './root.ts'
 
 const template = join(root, 'scripts/create/template')
 const workspace = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))

@@ -4,11 +4,11 @@ import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
+import { temporaryFolder } from '@quorate/test-support/temporary-folder'
 import { type Browser, chromium, type Page } from 'playwright-core'
 import { test } from 'uvu'
 import { equal, match, ok } from 'uvu/assert'
 import { buildSite, findBrokenLinks, html, serveSite } from './docs/site.ts'
-import { temporaryFolder } from './temporary-folder.ts'
 
 test('a link to a missing page or heading is broken', () => {
   const folder = temporaryFolder('site')

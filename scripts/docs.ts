@@ -3,9 +3,9 @@
 import { writeFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { createCli, main } from '@quorate/server/internal/command-line'
+import { root } from '@quorate/test-support/workspace'
 import { generateReference } from './docs/reference.ts'
 import { buildSite, html, serveSite } from './docs/site.ts'
-import { root } from './root.ts'
 
 const cli = createCli(
   'npm run docs --',

@@ -2,11 +2,11 @@
 
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { temporaryFolder } from '@quorate/test-support/temporary-folder'
+import { outcomeOf, run } from '@quorate/test-support/tools'
+import { root } from '@quorate/test-support/workspace'
 import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
-import { root } from './root.ts'
-import { temporaryFolder } from './temporary-folder.ts'
-import { outcomeOf, run } from './tools.ts'
 
 const application = `
 import '@quorate/cmap-config'

@@ -1,5 +1,5 @@
 // Installs Debian's packages on the host. Only the long tests, the benchmarks and the build of our package may do that.
-// All other commands use unpack-corosync.ts.
+// All other commands use test/support/unpack-corosync.ts.
 //
 // Debian starts a service when it is installed, but a test run must not turn the host into a cluster node. So
 // apt-get runs with SYSTEMD_OFFLINE=1, which makes systemctl ignore "start", and with RUNLEVEL=1, which makes
@@ -9,6 +9,7 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import { appendFileSync, existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { promtoolPath } from '@quorate/test-support/alerts'
 
 const wanted = [
   'corosync',
@@ -98,9 +99,6 @@ export function installBuildTools(): void {
   const missing = missingPackages(buildTools)
   if (missing.length > 0) install(missing)
 }
-
-/** Where `installPromtool` puts Prometheus' tool for rules and metrics. */
-export const promtoolPath = '/opt/quorate-peers/promtool'
 
 /**
  * Takes promtool out of Debian's package `prometheus`, as root on Debian. Elsewhere it does nothing. Installing the

@@ -10,6 +10,8 @@ import {
   UsageError,
   wholeNumber,
 } from '@quorate/server/internal/command-line'
+import { temporaryFolder } from '@quorate/test-support/temporary-folder'
+import { unpackCorosync } from '@quorate/test-support/unpack-corosync'
 import { clusterUnavailable, runNemesis } from '@quorate/testkit'
 import { all } from '../test/nemesis/all/workload.ts'
 import { startBalancer } from '../test/nemesis/balancer.ts'
@@ -20,8 +22,6 @@ import { store } from '../test/nemesis/store/workload.ts'
 import type { WorkloadKind } from '../test/nemesis/workload.ts'
 import { explainEvidence, judgeEvidence, keepEvidence } from './nemesis/evidence.ts'
 import { faultParser } from './parse-fault.ts'
-import { temporaryFolder } from './temporary-folder.ts'
-import { unpackCorosync } from './unpack-corosync.ts'
 
 const workloads = { registers, locks, jobs, store, all }
 

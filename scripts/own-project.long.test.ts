@@ -15,14 +15,13 @@ import {
 import { createServer as createHttpServer } from 'node:http'
 import { type AddressInfo, createServer } from 'node:net'
 import { join } from 'node:path'
+import { temporaryFolder } from '@quorate/test-support/temporary-folder'
+import { outcomeOf, run, tool } from '@quorate/test-support/tools'
+import { packageFolders, pathsBelow, root } from '@quorate/test-support/workspace'
 import { chromium } from 'playwright-core'
 import { test } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
 import { hangLimitMs, waitUntil } from '../test/support/wait-until.ts'
-import { pathsBelow } from './docs/markdown.ts'
-import { packageFolders, root } from './root.ts'
-import { temporaryFolder } from './temporary-folder.ts'
-import { outcomeOf, run, tool } from './tools.ts'
 
 const parent = temporaryFolder('own-project')
 const folder = join(parent, 'tickets')

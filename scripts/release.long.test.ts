@@ -2,11 +2,11 @@
 
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { temporaryFolder } from '@quorate/test-support/temporary-folder'
+import { outcomeOf, run } from '@quorate/test-support/tools'
+import { packageFolders, root } from '@quorate/test-support/workspace'
 import { test } from 'uvu'
 import { equal, is } from 'uvu/assert'
-import { packageFolders, root } from './root.ts'
-import { temporaryFolder } from './temporary-folder.ts'
-import { outcomeOf, run } from './tools.ts'
 
 const { version, engines } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
 const folder = temporaryFolder('release')

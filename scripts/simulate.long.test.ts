@@ -2,9 +2,9 @@
 
 import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
+import { root } from '@quorate/test-support/workspace'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { root } from './root.ts'
 import { faultsWithoutTest } from './simulate/seeded-faults.ts'
 
 function json(...given: string[]): {

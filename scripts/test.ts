@@ -1,10 +1,10 @@
 // `npm test` and `npm run test:all`.
 
 import { createCli, main, UsageError } from '@quorate/server/internal/command-line'
+import { unpackCorosync } from '@quorate/test-support/unpack-corosync'
 import { buildTools, hostTools, installCorosync, installPromtool } from './install-packages.ts'
 import { isCheck, needsCorosync, noTests, playsSample, selectTests } from './test/files.ts'
 import { runTests } from './test/run.ts'
-import { unpackCorosync } from './unpack-corosync.ts'
 
 /** Debian packages that the long tests need. A test compares the C headers in `-dev` packages with our prototypes. */
 const forLongTests = [

@@ -2,7 +2,7 @@
 
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { run } from '../../scripts/tools.ts'
+import { run } from '@quorate/test-support/tools'
 import { LineProgram } from '../support/line-program.ts'
 import type { Installation } from './installation.ts'
 import type { Run } from './run.ts'

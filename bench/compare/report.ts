@@ -3,9 +3,9 @@
 
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { root } from '@quorate/test-support/workspace'
 import type { BenchResult, Row } from '../../scripts/bench/bench.ts'
 import { formatVersions } from '../../scripts/bench/table.ts'
-import { root } from '../../scripts/root.ts'
 import { type Factor, plot } from './plot.ts'
 import { nameRatio } from './rows.ts'
 import {
@@ -22,16 +22,16 @@ type Rows = ReadonlyMap<string, Row>
 
 const marked = /(?<=<!-- measured: written by the benchmark -->).*(?=<!-- measured: end -->)/s
 
-/** The README shows these results, however they turn out. */
+/** The README shows these results, however they turn out. The plain operations come first. */
 const summary = [
-  'counter_64_per_s',
-  'transfer_64_per_s',
-  'read_64_per_s',
-  'write_64_per_s',
   'write_1_ms',
   'untuned_1_ms',
+  'write_64_per_s',
+  'read_64_per_s',
   'lock_cycles_per_s',
   'fail_over_s',
+  'transfer_64_per_s',
+  'counter_64_per_s',
 ]
 
 const allSystems = Object.keys(systems) as SystemName[]

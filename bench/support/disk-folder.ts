@@ -1,7 +1,7 @@
 // A temporary folder on a real disk. In memory (tmpfs) a sync costs nothing, so measuring it would say nothing.
 
 import { statfsSync } from 'node:fs'
-import { temporaryFolder } from '../../scripts/temporary-folder.ts'
+import { temporaryFolder } from '@quorate/test-support/temporary-folder'
 
 const tmpfs = 0x01021994
 

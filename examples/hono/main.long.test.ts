@@ -5,11 +5,11 @@ import { resolve } from 'node:path'
 import { LockClient, StoreClient } from '@quorate/client'
 import { clusterTest, needsRoot } from '@quorate/test-support/cluster-test'
 import { fillingDisk } from '@quorate/test-support/failing-disk'
+import { temporaryFolder } from '@quorate/test-support/temporary-folder'
 import { follow } from '@quorate/test-support/terminal'
 import { hangLimitMs, waitUntil } from '@quorate/test-support/wait-until'
 import { type ClusterNode, CorosyncCluster } from '@quorate/testkit'
 import { equal, is, match, ok } from 'uvu/assert'
-import { temporaryFolder } from '../../scripts/temporary-folder.ts'
 
 const test = clusterTest('the Hono example')
 const asRoot = clusterTest('a node without root', needsRoot)

@@ -3,7 +3,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { root } from '../root.ts'
+import { root } from '@quorate/test-support/workspace'
 
 /** One measured figure. */
 export interface Row {

@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs'
 import { cpus, release } from 'node:os'
 import { join } from 'node:path'
-import { root } from '../root.ts'
+import { root } from '@quorate/test-support/workspace'
 import { type JudgedRow, reaches } from './bench.ts'
 
 const headings = ['', 'value', 'unit', 'from … to', 'goal', '']

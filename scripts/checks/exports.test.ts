@@ -2,11 +2,10 @@
 
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { pathsBelow, root } from '@quorate/test-support/workspace'
 import { test } from 'uvu'
 import { equal, ok } from 'uvu/assert'
-import { pathsBelow } from '../docs/markdown.ts'
 import { listEntryPoints } from '../docs/public-api.ts'
-import { root } from '../root.ts'
 
 const read = (path: string): string => readFileSync(join(root, path), 'utf8')
 

@@ -3,11 +3,11 @@
 import { spawnSync } from 'node:child_process'
 import { cpSync, mkdirSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
+import { temporaryFolder } from '@quorate/test-support/temporary-folder'
+import { tool } from '@quorate/test-support/tools'
+import { packageFolders, root } from '@quorate/test-support/workspace'
 import { test } from 'uvu'
 import { equal, is } from 'uvu/assert'
-import { packageFolders, root } from '../root.ts'
-import { temporaryFolder } from '../temporary-folder.ts'
-import { tool } from '../tools.ts'
 
 /** A line of code, and the path of the file that contains it. */
 type Probe = readonly [path: string, line: string]
@@ -15,26 +15,9 @@ type Probe = readonly [path: string, line: string]
 const core = 'packages/core/src'
 const protocol = `${core}/protocol/round/probe.ts`
 
-const server = 'packages/server/src'
-const serverLayers = ['cli', 'node', 'admin', 'adapters', 'dispatch', 'service', 'access', 'overload']
-
-/** Returns an import from each layer of the server to each one above it, or below it. */
-const crossLayers = (direction: 'up' | 'down'): Probe[] =>
-  serverLayers.flatMap((from, place) =>
-    (direction === 'up' ? serverLayers.slice(0, place) : serverLayers.slice(place + 1)).flatMap(
-      (to): Probe[] => [
-        [`${server}/${from}/probe.ts`, `export type { X } from '../${to}/x.ts'`],
-        [`${server}/${from}/deep/probe.ts`, `import '../../${to}/deep/x.ts'`],
-      ],
-    ),
-  )
-
 /** Lines that must be reported, by the rule that they break. */
 const offences: Readonly<Record<string, readonly Probe[]>> = {
   'style/noRestrictedImports': [
-    ...crossLayers('up'),
-    [`${server}/dispatch/probe.ts`, "export type { X } from 'fastify'"],
-    [`${server}/dispatch/probe.ts`, "import '../index.ts'"],
     ['test/probe.ts', "import '../packages/core/src/ports/transport.ts'"],
     ['test/deep/er/probe.ts', "import '../../../packages/core/dist/index.js'"],
     ['bench/probe.ts', "import '../packages/core/src/index.ts'"],
@@ -93,7 +76,6 @@ const offences: Readonly<Record<string, readonly Probe[]>> = {
 }
 
 const innocent: readonly Probe[] = [
-  ...crossLayers('down'),
   ['packages/corosync-ffi/src/probe.ts', "import 'koffi'"],
   ['packages/storage/src/probe.ts', "import '@quorate/core/ports'"],
   [`${core}/replica/probe.ts`, "import '@quorate/lease'"],

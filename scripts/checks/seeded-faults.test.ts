@@ -2,13 +2,13 @@
 
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { temporaryFolder } from '@quorate/test-support/temporary-folder'
+import { run, tool } from '@quorate/test-support/tools'
+import { root } from '@quorate/test-support/workspace'
 import { test } from 'uvu'
 import { changesOf, seededFaultNames } from '../../packages/core/seeded-faults/catalogue.ts'
 import { faultyText } from '../../packages/core/seeded-faults/faulty-copy.ts'
-import { root } from '../root.ts'
 import { allFaults, applyChanges } from '../simulate/faulty-bundle.ts'
-import { temporaryFolder } from '../temporary-folder.ts'
-import { run, tool } from '../tools.ts'
 
 test('each seeded fault replaces a text that occurs once, and the result compiles', async () => {
   const folder = temporaryFolder('seeded-faults')

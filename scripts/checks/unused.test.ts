@@ -1,5 +1,5 @@
+import { run, tool } from '@quorate/test-support/tools'
 import { test } from 'uvu'
-import { run, tool } from '../tools.ts'
 
 test('no file, export or dependency is unused (knip.jsonc lists the programs that nobody imports)', async () => {
   await run(tool('knip'), ['--no-progress', '--treat-config-hints-as-errors'])

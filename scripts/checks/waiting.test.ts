@@ -2,10 +2,9 @@
 
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { pathsBelow, root } from '@quorate/test-support/workspace'
 import { test } from 'uvu'
 import { equal, is } from 'uvu/assert'
-import { pathsBelow } from '../docs/markdown.ts'
-import { root } from '../root.ts'
 
 /** A `while`, or a `for` that does not count, with the lines that are indented below it. */
 const loops = /^( *)(while \(|for \((?![^;\n]*;[^;\n]*;[^\n]*(\+\+|--|\+=))[^;\n]*;).*(\n\1 .*)*/gm

@@ -3,7 +3,8 @@
 
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
-import { root } from '../root.ts'
+import { readPaths } from '@quorate/test-support/openapi'
+import { root } from '@quorate/test-support/workspace'
 
 export const clientTypesPath = 'packages/client/src/types.ts'
 
@@ -48,9 +49,7 @@ function omitDescriptions(schema: Schema): Schema {
 const rowWatches = ['/watches/locks/locks']
 
 export async function generateClientTypes(url: string): Promise<string> {
-  const { paths } = (await (await fetch(`${url}/openapi.json`)).json()) as {
-    readonly paths: Readonly<Record<string, Readonly<Record<string, Operation>>>>
-  }
+  const paths = await readPaths<Operation>(url)
   const types = new Types()
   const services = new Map<string, Record<string, string[]>>()
   for (const [path, methods] of Object.entries(paths)) {

@@ -2,9 +2,9 @@
 
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { root } from '../root.ts'
+import { pathsBelow, root } from '@quorate/test-support/workspace'
 import { clientMeanings, outageMeanings, responseMeanings } from './error-meanings.ts'
-import { formatTable, pathsBelow } from './markdown.ts'
+import { formatTable } from './markdown.ts'
 
 export function describeErrors(): string {
   return `# Error codes

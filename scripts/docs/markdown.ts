@@ -1,19 +1,8 @@
 // Finds, reads and writes Markdown as the repository has it.
 
-import { readdirSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { root } from '../root.ts'
-
-const notSearched = new Set(['node_modules', 'dist', 'coverage', '.git', '.build'])
-
-/** Returns the paths of all files with this ending. Works without git, in an unpacked archive. */
-export function pathsBelow(folder: string, ending: string): string[] {
-  return readdirSync(join(root, folder), { withFileTypes: true }).flatMap((entry) => {
-    const path = join(folder, entry.name)
-    if (entry.isDirectory()) return notSearched.has(entry.name) ? [] : pathsBelow(path, ending)
-    return entry.name.endsWith(ending) ? [path] : []
-  })
-}
+import { pathsBelow, root } from '@quorate/test-support/workspace'
 
 /** Returns the TypeScript examples of all pages as modules, by file name: README.md.1.ts is the first of README.md. */
 export function readCodeBlocks(): Record<string, string> {

@@ -3,8 +3,7 @@
 
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, extname, join, relative } from 'node:path'
-import { root } from '../root.ts'
-import { pathsBelow } from './markdown.ts'
+import { pathsBelow, root } from '@quorate/test-support/workspace'
 
 /** Matches a block or a span of code, which has no links, or otherwise the target of a link into the repository. */
 const codeOrLink = /^ *```.*?^ *```|`[^`\n]*`|\]\((?!\w+:|#)([^)#\s]+)/gms

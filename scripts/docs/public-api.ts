@@ -2,6 +2,7 @@
 
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { packageFolders, root } from '@quorate/test-support/workspace'
 import type { Node } from 'typescript/unstable/ast'
 import {
   API,
@@ -11,7 +12,7 @@ import {
   SymbolFlags,
   type Type,
 } from 'typescript/unstable/sync'
-import { packageFolders, root } from '../root.ts'
+import { wrapType } from './wrap-type.ts'
 
 /** Returns whether docs/compatibility.md promises an entry point, such as `@quorate/core/ports`. */
 export const isPublic = (entryPoint: string): boolean =>
@@ -58,23 +59,27 @@ export function inspectPublicApi<T>(inspect: (checker: Checker, exports: readonl
 const formats = { noTruncation: 1, aliasesOfAnyScope: 1 << 14, inTypeAlias: 1 << 23 }
 
 /** The inferred type of a whole service fills pages. The types of its client show the same changes. */
-const typeLengthMax = 2_000
+const serviceTypes = /^@quorate\/(jobs|locks|store)$/
+const serviceTypeLengthMax = 1_500
 
-/** Returns one paragraph for each export, with one line for each member. */
+/** Returns one paragraph for each export, in which each member starts a line. */
 export function describePublicApi(): string {
   const paragraphs = inspectPublicApi((checker, exports) =>
-    exports.map(({ entryPoint, name, symbol }) =>
-      [`${entryPoint} ${name}`, ...describeExport(checker, symbol)].join('\n  '),
-    ),
+    exports.map(({ entryPoint, name, symbol }) => {
+      const members = describeExport(checker, symbol).map((member) =>
+        serviceTypes.test(entryPoint) && member.length > serviceTypeLengthMax
+          ? member.replace(/: .*/, ': (inferred from the machine)')
+          : member,
+      )
+      return [`${entryPoint} ${name}`, ...members.flatMap((member) => wrapType(member, '  '))].join('\n')
+    }),
   )
   return `Generated from the code. To update it, run: npm run docs -- --reference\n\n${paragraphs.sort().join('\n')}\n`
 }
 
 function describeExport(checker: Checker, symbol: Name): string[] {
   const print = (type: Type | undefined, format = 0): string =>
-    checker
-      .typeToString(type as Type, undefined, formats.noTruncation | formats.aliasesOfAnyScope | format)
-      .slice(0, typeLengthMax)
+    checker.typeToString(type as Type, undefined, formats.noTruncation | formats.aliasesOfAnyScope | format)
   // The name of a member such as `[Symbol.dispose]` ends with a number that changes.
   const printMember = (member: Name): string =>
     `${member.name.replace(/^.*@(\w+)@\d+$/, '[$1]')}${member.flags & SymbolFlags.Optional ? '?' : ''}: ${print(checker.getTypeOfSymbol(member))}`

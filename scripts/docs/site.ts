@@ -2,9 +2,9 @@
 
 import { readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
+import { run, tool } from '@quorate/test-support/tools'
+import { root } from '@quorate/test-support/workspace'
 import { type PreviewServer, preview } from 'vite'
-import { root } from '../root.ts'
-import { run, tool } from '../tools.ts'
 import { writePages } from './pages.ts'
 
 const site = join(root, 'docs/site')

@@ -3,12 +3,12 @@
 import { spawnSync } from 'node:child_process'
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { root } from '@quorate/test-support/workspace'
 import type { RunResult } from '@quorate/testkit'
 import { test } from 'uvu'
 import { is, throws } from 'uvu/assert'
 import type { FinalState, Recorded } from '../../test/nemesis/registers/history.ts'
 import { formatEvidence } from '../../test/nemesis/registers/workload.ts'
-import { root } from '../root.ts'
 import { judgeEvidence, keepEvidence } from './evidence.ts'
 
 const written: Recorded = {

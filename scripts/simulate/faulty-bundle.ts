@@ -3,11 +3,11 @@
 import { readFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { temporaryFolder } from '@quorate/test-support/temporary-folder'
+import { root } from '@quorate/test-support/workspace'
 import { build, type Plugin } from 'esbuild'
 import { plantedBugs } from '../../services/quorate/simulation/planted-bugs.ts'
 import { type SourceEdit, seededFaults } from '../../services/quorate/simulation/seeded-faults.ts'
-import { root } from '../root.ts'
-import { temporaryFolder } from '../temporary-folder.ts'
 
 export const allFaults = { ...seededFaults, ...plantedBugs }
 

@@ -3,13 +3,13 @@
 
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { root } from '@quorate/test-support/workspace'
 import { runJobs, type SettingChoice } from '@quorate/testkit/internal/simulation'
 import { type SeededFault, seededFaultNames } from '../../packages/core/seeded-faults/catalogue.ts'
 import { faultsInEffects } from '../../packages/core/seeded-faults/effects.ts'
 import { faultsInLoop } from '../../packages/core/seeded-faults/loop.ts'
 import { faultsInMachine } from '../../packages/core/seeded-faults/time.ts'
 import { faultsInVoters } from '../../packages/core/seeded-faults/voters.ts'
-import { root } from '../root.ts'
 import { type FaultResult, type Job, worker } from './worker-jobs.ts'
 
 /** Seeds to try for a fault that no test notices. So far, at most 819 were needed. */

@@ -3,7 +3,7 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
-import { root } from '../root.ts'
+import { root } from '@quorate/test-support/workspace'
 
 const worker = fileURLToPath(new URL('worker.mjs', import.meta.url))
 /** The worker prints this between two files. */

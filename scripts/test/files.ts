@@ -2,7 +2,7 @@
 
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { dirname, join, relative, sep } from 'node:path'
-import { root } from '../root.ts'
+import { root } from '@quorate/test-support/workspace'
 
 /** Folders in the order in which their tests start. `test` is first, because its files take longest. */
 const folders = ['test', 'scripts', 'examples', 'services', 'packages', 'bench']

@@ -3,7 +3,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { text } from 'node:stream/consumers'
-import { root } from '../root.ts'
+import { root } from '@quorate/test-support/workspace'
 
 export const limitMs = 120_000
 

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process'
+import { root } from '@quorate/test-support/workspace'
 import { test } from 'uvu'
 import { is, match } from 'uvu/assert'
-import { root } from '../root.ts'
 
 test('a file that runs directly fails if a hook throws', () => {
   const args = ['--import', 'tsx', '--conditions=@quorate/source', 'scripts/test/fixtures/before-throws.ts']

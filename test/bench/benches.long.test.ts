@@ -4,9 +4,9 @@ import { test } from 'uvu'
 import { equal, ok } from 'uvu/assert'
 import { missingRestate } from '../../bench/compare/restate.ts'
 import { benchNames, loadBench, type Row, readGoals } from '../../scripts/bench/bench.ts'
-import { run } from '../../scripts/tools.ts'
 import { clusterTest } from '../support/cluster-test.ts'
 import { findMissing } from '../support/peers.ts'
+import { run } from '../support/tools.ts'
 
 const onDaemons = clusterTest('benches on daemons')
 const withPeers = clusterTest('the comparison', findMissing('etcd'))

@@ -6,9 +6,9 @@ import { join } from 'node:path'
 import type { CorosyncCluster } from '@quorate/testkit'
 import type { ReplicaProcess } from '@quorate/testkit/internal/nemesis'
 import { is } from 'uvu/assert'
-import { temporaryFolder } from '../../scripts/temporary-folder.ts'
 import { clusterTest, sharedCluster, shortTokenMs } from '../support/cluster-test.ts'
 import { allUpToDate, digests, startReplica, Writer } from '../support/replicas.ts'
+import { temporaryFolder } from '../support/temporary-folder.ts'
 
 const test = clusterTest('replicas whose processes are killed')
 const folder = temporaryFolder('replica-restart')

@@ -8,9 +8,9 @@ import { createInterface } from 'node:readline'
 import type { Readable } from 'node:stream'
 import type { CorosyncCluster } from '@quorate/testkit'
 import { equal, is, ok } from 'uvu/assert'
-import { temporaryFolder } from '../../scripts/temporary-folder.ts'
 import { clusterTest, sharedCluster, shortTokenMs } from '../support/cluster-test.ts'
 import { unlessSample } from '../support/sample.ts'
+import { temporaryFolder } from '../support/temporary-folder.ts'
 import { hangLimitMs, waitUntil } from '../support/wait-until.ts'
 
 const test = clusterTest('quorate serve on daemons')

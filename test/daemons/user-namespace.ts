@@ -3,10 +3,10 @@
 
 import { spawnSync } from 'node:child_process'
 import { match } from 'uvu/assert'
-import { run } from '../../scripts/tools.ts'
 import { clusterTest } from '../support/cluster-test.ts'
 import { programArgs } from '../support/node-programs.ts'
 import { unlessSample } from '../support/sample.ts'
+import { run } from '../support/tools.ts'
 
 const userNamespace = ['--user', '--map-root-user']
 const dropCapabilities = ['setpriv', '--bounding-set=-sys_admin,-net_admin', '--inh-caps=-all']

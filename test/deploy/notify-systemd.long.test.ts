@@ -7,8 +7,8 @@ import { defineMachine, MemoryNetwork, openReplica, type Replica } from '@quorat
 import { notifySystemd, type SystemdNotifier } from '@quorate/server/systemd'
 import { suite } from 'uvu'
 import { equal, is, match, not, ok, throws } from 'uvu/assert'
-import { temporaryFolder } from '../../scripts/temporary-folder.ts'
 import { NotifySocket } from '../support/notify-socket.ts'
+import { temporaryFolder } from '../support/temporary-folder.ts'
 import { waitUntil } from '../support/wait-until.ts'
 
 const machine = defineMachine({ name: 'empty', version: 1, initial: () => ({}), reducers: {} })

@@ -4,8 +4,8 @@ import { join } from 'node:path'
 import { test } from 'uvu'
 import { match } from 'uvu/assert'
 import { installNode } from '../../scripts/build-deb.ts'
-import { temporaryFolder } from '../../scripts/temporary-folder.ts'
-import { run } from '../../scripts/tools.ts'
+import { temporaryFolder } from '../support/temporary-folder.ts'
+import { run } from '../support/tools.ts'
 
 test("the sweep of all methods of Map, Set and Array passes on the package's Node.js", async () => {
   const folder = temporaryFolder('node')

@@ -9,8 +9,8 @@ import { openOperatorSocket } from '@quorate/server/internal'
 import { type Services, service } from 'quorate'
 import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
-import { temporaryFolder } from '../../scripts/temporary-folder.ts'
 import { findMissing, peers } from '../support/peers.ts'
+import { temporaryFolder } from '../support/temporary-folder.ts'
 import { hangLimitMs, waitUntil } from '../support/wait-until.ts'
 
 const tests = suite('etcdctl')

@@ -6,7 +6,7 @@ import { chmodSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type ClusterNode, CorosyncCluster } from '@quorate/testkit'
 import { is } from 'uvu/assert'
-import { temporaryFolder } from '../../scripts/temporary-folder.ts'
+import { temporaryFolder } from '../support/temporary-folder.ts'
 import { hangLimitMs, waitUntil } from '../support/wait-until.ts'
 
 const quorate = [...process.execArgv, 'services/quorate/src/main.ts']

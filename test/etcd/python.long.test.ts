@@ -7,9 +7,9 @@ import { Tls } from '@quorate/server/internal'
 import { storeService } from '@quorate/store'
 import { suite } from 'uvu'
 import { is } from 'uvu/assert'
-import { temporaryFolder } from '../../scripts/temporary-folder.ts'
 import { findMissing } from '../support/peers.ts'
 import { certify } from '../support/self-signed-certificate.ts'
+import { temporaryFolder } from '../support/temporary-folder.ts'
 import { hangLimitMs } from '../support/wait-until.ts'
 
 const tests = suite("Python's clients of etcd")

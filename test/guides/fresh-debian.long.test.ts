@@ -5,10 +5,10 @@ import { chmodSync, copyFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { match } from 'uvu/assert'
 import { hostTools, missingPackages } from '../../scripts/install-packages.ts'
-import { root } from '../../scripts/root.ts'
-import { temporaryFolder } from '../../scripts/temporary-folder.ts'
-import { run } from '../../scripts/tools.ts'
 import { clusterTest, needsRoot } from '../support/cluster-test.ts'
+import { temporaryFolder } from '../support/temporary-folder.ts'
+import { run } from '../support/tools.ts'
+import { root } from '../support/workspace.ts'
 
 const missing = missingPackages(hostTools)
 const test = clusterTest(

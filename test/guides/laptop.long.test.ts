@@ -7,8 +7,8 @@ import { join } from 'node:path'
 import { connect } from '@quorate/client'
 import { test } from 'uvu'
 import { equal, is, match, not, ok } from 'uvu/assert'
-import { temporaryFolder } from '../../scripts/temporary-folder.ts'
 import { clusterTest } from '../support/cluster-test.ts'
+import { temporaryFolder } from '../support/temporary-folder.ts'
 import { waitUntil } from '../support/wait-until.ts'
 
 const node = [process.execPath, ...process.execArgv]

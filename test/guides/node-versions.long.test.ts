@@ -1,15 +1,15 @@
 // The README's replica runs on each supported Node.js. The test downloads the official binaries, because a
 // distribution's Node.js uses the distribution's libuv, and it is libuv whose versions treat sockets differently.
 
-import { mkdtempSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type ClusterNode, CorosyncCluster } from '@quorate/testkit'
 import { is } from 'uvu/assert'
-import { root } from '../../scripts/root.ts'
-import { temporaryFolder } from '../../scripts/temporary-folder.ts'
-import { run } from '../../scripts/tools.ts'
 import { clusterTest, longTokenMs } from '../support/cluster-test.ts'
+import { temporaryFolder } from '../support/temporary-folder.ts'
+import { run } from '../support/tools.ts'
 import { waitUntil } from '../support/wait-until.ts'
+import { root } from '../support/workspace.ts'
 
 const test = clusterTest('versions of Node.js')
 
@@ -26,6 +26,8 @@ test.before(async () => {
   await run('npm', ['install', '--prefix', binaries, '--no-bin-links', '--ignore-scripts', ...packages])
   const readme = readFileSync(join(root, 'README.md'), 'utf8')
   writeFileSync(join(project, 'replica.mts'), /^\/\/ replica.ts\n(.*?)^```/ms.exec(readme)?.[1] ?? '')
+  cpSync(join(root, 'examples/sum/sum.ts'), join(project, 'sum.ts'))
+  writeFileSync(join(project, 'package.json'), '{ "type": "module" }')
   symlinkSync(join(root, 'node_modules'), join(project, 'node_modules'))
 })
 

@@ -7,8 +7,8 @@ import { MachineStage } from '@quorate/testkit'
 import { transformSync } from 'esbuild'
 import { test } from 'uvu'
 import { equal, is, throws } from 'uvu/assert'
-import { root } from '../../scripts/root.ts'
-import { temporaryFolder } from '../../scripts/temporary-folder.ts'
+import { temporaryFolder } from '../support/temporary-folder.ts'
+import { root } from '../support/workspace.ts'
 
 interface Queue {
   post(task: string): void

@@ -1,21 +1,24 @@
-// The examples of the README run as printed. The service gets the network of a cluster's node, because it has fixed ports.
+// The README's replica on Corosync runs as printed, and so does the service to which it links. The service gets the
+// network of a cluster's node, because it has fixed ports. examples/sum/main.test.ts runs the README's first example.
 
 import { once } from 'node:events'
 import { readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { type ClusterNode, CorosyncCluster } from '@quorate/testkit'
 import { equal, is, ok } from 'uvu/assert'
-import { root } from '../../scripts/root.ts'
-import { temporaryFolder } from '../../scripts/temporary-folder.ts'
 import { clusterTest } from '../support/cluster-test.ts'
+import { temporaryFolder } from '../support/temporary-folder.ts'
 import { waitUntil } from '../support/wait-until.ts'
+import { root } from '../support/workspace.ts'
 
 const test = clusterTest('the example of the README')
 
 const env = { ...process.env, NODE_OPTIONS: '--conditions=@quorate/source' }
 const readme = readFileSync(join(root, 'README.md'), 'utf8')
-const [, section = ''] = /^## Write your own service\n(.*?)^##/ms.exec(readme) ?? []
+const examples = readFileSync(join(root, 'examples/README.md'), 'utf8')
+const [, section = ''] = /^## Write your own service\n(.*?)^##/ms.exec(examples) ?? []
 const blocks = (language: string): string[] =>
   [...section.matchAll(new RegExp(`^\`\`\`${language}\\n(.*?)^\`\`\``, 'gms'))].map(([, text = '']) => text)
 
@@ -52,23 +55,49 @@ test('machine, service and remote call have at most 35 lines, and print what the
 const probe = `
 replica.subscribe((state) => state, ({ settings }) =>
   console.log('state', replica.status.applied, replica.inspect(0).digest, settings.step))
-setInterval(() => replica.submit.add(), 20)`
+replica.on('no-quorum', () => console.log('no-quorum'))
+setInterval(() => replica.submit.add(), 20)
+`
+
+const readFile = (name: string): string =>
+  new RegExp(`^// ${name}\n(.*?)^\`\`\``, 'ms').exec(readme)?.[1] ?? ''
 
 /** Starts the README's replica in an empty folder. */
 function startReplica(node: ClusterNode) {
   const cwd = temporaryFolder('readme')
   symlinkSync(join(root, 'node_modules'), join(cwd, 'node_modules'))
   writeFileSync(join(cwd, 'package.json'), '{ "type": "module" }')
-  writeFileSync(join(cwd, 'replica.ts'), `${/^\/\/ replica.ts\n(.*?)^```/ms.exec(readme)?.[1]}${probe}`)
+  writeFileSync(join(cwd, 'sum.ts'), readFile('sum.ts'))
+  writeFileSync(join(cwd, 'replica.ts'), readFile('replica.ts').replace(/^for /m, `${probe}$&`))
   const child = node.spawn(process.execPath, ['--import', 'tsx', 'replica.ts'], { cwd, env })
   child.stderr.pipe(process.stderr, { end: false })
+  const lines: string[] = []
   const states = new Map<number | undefined, { digest: unknown; step: unknown }>()
   createInterface(child.stdout).on('line', (line) => {
+    lines.push(line)
     const [, index, digest, step] = line.split(' ').map(Number)
     if (line.startsWith('state')) states.set(index, { digest, step })
   })
-  return { child, states }
+  return { child, lines, states, countSums: () => lines.filter((line) => /^\d+$/.test(line)).length }
 }
+
+test('a new group waits for all three hosts, and then continues with two', async () => {
+  await using cluster = await CorosyncCluster.start({ nodes: 3 })
+  const pair = [startReplica(cluster.node(1)), startReplica(cluster.node(2))]
+  await waitUntil(() => pair.every(({ lines }) => lines.includes('no-quorum')))
+  // Two replicas agree on a log within milliseconds, if they may.
+  await sleep(3_000)
+  for (const replica of pair) is(replica.countSums(), 0)
+
+  const third = startReplica(cluster.node(3))
+  await waitUntil(() => third.countSums() > 0)
+  third.child.kill('SIGKILL')
+  await once(third.child, 'exit')
+  for (const replica of pair) {
+    const before = replica.countSums()
+    await waitUntil(() => replica.countSums() > before + 1)
+  }
+})
 
 /** Waits until all replicas have reported ten common entries with this step. All their common entries must be equal. */
 async function compareStates(

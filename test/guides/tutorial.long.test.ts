@@ -8,12 +8,12 @@ import { once } from 'node:events'
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { equal, is, match, ok } from 'uvu/assert'
-import { root } from '../../scripts/root.ts'
-import { temporaryFolder } from '../../scripts/temporary-folder.ts'
-import { run } from '../../scripts/tools.ts'
 import { cluster, host, hostSuite, installCluster } from '../deploy/hosts/set-up.ts'
 import { home } from '../support/deploy/host.ts'
+import { temporaryFolder } from '../support/temporary-folder.ts'
+import { run } from '../support/tools.ts'
 import { waitUntil } from '../support/wait-until.ts'
+import { root } from '../support/workspace.ts'
 
 const test = hostSuite('the tutorial')
 

@@ -4,9 +4,9 @@ import { chmodSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { join } from 'node:path'
 import { CorosyncCluster } from '@quorate/testkit'
 import { equal, is, match } from 'uvu/assert'
-import { temporaryFolder } from '../../scripts/temporary-folder.ts'
 import { clusterTest, longTokenMs, needsRoot } from '../support/cluster-test.ts'
 import { program, ServiceProcess } from '../support/service-process.ts'
+import { temporaryFolder } from '../support/temporary-folder.ts'
 import { waitUntil } from '../support/wait-until.ts'
 
 const test = clusterTest('quorate doctor', needsRoot)

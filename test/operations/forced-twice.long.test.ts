@@ -5,9 +5,9 @@ import { join } from 'node:path'
 import { type Status, StoreClient } from '@quorate/client'
 import { CorosyncCluster } from '@quorate/testkit'
 import { equal, is, match, ok } from 'uvu/assert'
-import { temporaryFolder } from '../../scripts/temporary-folder.ts'
 import { clusterTest, longTokenMs } from '../support/cluster-test.ts'
 import { port, program, ServiceProcess } from '../support/service-process.ts'
+import { temporaryFolder } from '../support/temporary-folder.ts'
 import { hangLimitMs, waitUntil } from '../support/wait-until.ts'
 
 const test = clusterTest('a force on each of two hosts')

@@ -4,12 +4,12 @@
 import { join } from 'node:path'
 import { CorosyncCluster } from '@quorate/testkit'
 import { equal, is, match, not } from 'uvu/assert'
-import { temporaryFolder } from '../../scripts/temporary-folder.ts'
 import { Clock } from '../nemesis/clocks.ts'
 import { NodeService } from '../nemesis/jobs/node-service.ts'
 import { listFiringAlerts, promtoolProblem } from '../support/alerts.ts'
 import { clusterTest } from '../support/cluster-test.ts'
 import { port, program } from '../support/service-process.ts'
+import { temporaryFolder } from '../support/temporary-folder.ts'
 import { hangLimitMs, waitForValue } from '../support/wait-until.ts'
 
 const test = clusterTest('incidents', promtoolProblem)

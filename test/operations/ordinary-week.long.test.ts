@@ -11,8 +11,8 @@ import { JobClient, type RunInfo } from '@quorate/client'
 import { Nodes, resultOf } from '@quorate/client/base'
 import { CorosyncCluster } from '@quorate/testkit'
 import { equal, is, match, ok } from 'uvu/assert'
-import { temporaryFolder } from '../../scripts/temporary-folder.ts'
 import { clusterTest } from '../support/cluster-test.ts'
+import { temporaryFolder } from '../support/temporary-folder.ts'
 import { hangLimitMs, waitForValue, waitUntil } from '../support/wait-until.ts'
 
 const test = clusterTest('an ordinary week')

@@ -15,9 +15,9 @@ import {
 } from '@quorate/testkit'
 import { Random } from '@quorate/testkit/internal/simulation'
 import { equal, is, ok } from 'uvu/assert'
-import { temporaryFolder } from '../../scripts/temporary-folder.ts'
 import { clusterTest, longTokenMs } from '../support/cluster-test.ts'
 import { program, ServiceProcess } from '../support/service-process.ts'
+import { temporaryFolder } from '../support/temporary-folder.ts'
 import { hangLimitMs, waitUntil } from '../support/wait-until.ts'
 
 const test = clusterTest('changes of the voters on daemons')

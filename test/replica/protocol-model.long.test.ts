@@ -6,8 +6,8 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import * as uvu from 'uvu'
 import { match, not, ok } from 'uvu/assert'
-import { root } from '../../scripts/root.ts'
-import { temporaryFolder } from '../../scripts/temporary-folder.ts'
+import { temporaryFolder } from '../support/temporary-folder.ts'
+import { root } from '../support/workspace.ts'
 
 const hasTools = ['spin', 'gcc'].every((program) => spawnSync(program, ['--version']).error === undefined)
 if (!hasTools) console.log('The check of the model is skipped. Install its tools with: apt install spin gcc')

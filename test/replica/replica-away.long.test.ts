@@ -5,9 +5,9 @@ import { join } from 'node:path'
 import { CorosyncCluster } from '@quorate/testkit'
 import type { ReplicaProcess } from '@quorate/testkit/internal/nemesis'
 import { is, ok } from 'uvu/assert'
-import { temporaryFolder } from '../../scripts/temporary-folder.ts'
 import { clusterTest } from '../support/cluster-test.ts'
 import { allUpToDate, digests, startReplica } from '../support/replicas.ts'
+import { temporaryFolder } from '../support/temporary-folder.ts'
 import { hangLimitMs } from '../support/wait-until.ts'
 
 const test = clusterTest('a node that was away')

@@ -5,10 +5,10 @@ import { join } from 'node:path'
 import { CorosyncCluster } from '@quorate/testkit'
 import type { ReplicaProcess } from '@quorate/testkit/internal/nemesis'
 import { is, match } from 'uvu/assert'
-import { temporaryFolder } from '../../scripts/temporary-folder.ts'
 import { clusterTest } from '../support/cluster-test.ts'
 import { breakingDisk, breakingUnavailable, type FailingDisk, fillingDisk } from '../support/failing-disk.ts'
 import { allUpToDate, digests, startReplica, Writer } from '../support/replicas.ts'
+import { temporaryFolder } from '../support/temporary-folder.ts'
 
 const test = clusterTest('replicas whose disks fail')
 const folder = temporaryFolder('disk-errors')

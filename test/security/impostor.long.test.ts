@@ -7,10 +7,10 @@ import * as ffi from '@quorate/corosync-ffi'
 import { CorosyncCluster } from '@quorate/testkit'
 import { equal, is, match, ok } from 'uvu/assert'
 import { missingPackages } from '../../scripts/install-packages.ts'
-import { temporaryFolder } from '../../scripts/temporary-folder.ts'
 import { clusterTest, needsRoot } from '../support/cluster-test.ts'
 import { buildImpostor, impostorUid, runImpostor } from '../support/impostor.ts'
 import { Remote } from '../support/remote.ts'
+import { temporaryFolder } from '../support/temporary-folder.ts'
 import { waitUntil } from '../support/wait-until.ts'
 
 const test = clusterTest(

@@ -6,12 +6,12 @@ import { join } from 'node:path'
 import { JobClient, type JobSpec, type RunInfo } from '@quorate/client'
 import type { CorosyncCluster } from '@quorate/testkit'
 import { equal, is, match } from 'uvu/assert'
-import { temporaryFolder } from '../../scripts/temporary-folder.ts'
 import { clusterTest, longTokenMs, needsRoot, sharedCluster } from '../support/cluster-test.ts'
 import { type Privileged, servePrivileged } from '../support/privileged.ts'
 import { joinGroup, startCpg } from '../support/programs/cpg-client.ts'
 import { Remote } from '../support/remote.ts'
 import { ServiceProcess } from '../support/service-process.ts'
+import { temporaryFolder } from '../support/temporary-folder.ts'
 import { hangLimitMs, waitUntil } from '../support/wait-until.ts'
 
 const test = clusterTest('intruder in the group of quorate serve', needsRoot)

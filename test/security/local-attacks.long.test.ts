@@ -5,11 +5,11 @@ import { CorosyncCluster } from '@quorate/testkit'
 import { equal, is, match, not, ok } from 'uvu/assert'
 import { buildDeb } from '../../scripts/build-deb.ts'
 import { buildTools, hostTools, missingPackages } from '../../scripts/install-packages.ts'
-import { temporaryFolder } from '../../scripts/temporary-folder.ts'
 import { clusterTest, needsRoot } from '../support/cluster-test.ts'
 import { installDebian } from '../support/deploy/debian.ts'
 import { Host, home } from '../support/deploy/host.ts'
 import { buildImpostor, impostorUid, runImpostor } from '../support/impostor.ts'
+import { temporaryFolder } from '../support/temporary-folder.ts'
 import { hangLimitMs, waitUntil } from '../support/wait-until.ts'
 
 const missing = missingPackages([...buildTools, ...hostTools])

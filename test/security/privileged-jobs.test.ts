@@ -8,8 +8,8 @@ import { jobs, type RunnerOptions } from '@quorate/jobs'
 import { type JobsReplica, outputOf, type Run, runJobs } from '@quorate/jobs/internal'
 import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
-import { temporaryFolder } from '../../scripts/temporary-folder.ts'
 import { servePrivileged } from '../support/privileged.ts'
+import { temporaryFolder } from '../support/temporary-folder.ts'
 import { waitUntil } from '../support/wait-until.ts'
 
 const isRoot = process.getuid?.() === 0

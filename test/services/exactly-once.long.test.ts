@@ -11,10 +11,10 @@ import { type Connection, connect } from '@quorate/client'
 import { listen } from '@quorate/server/internal'
 import { type ClusterNode, CorosyncCluster } from '@quorate/testkit'
 import { equal, is, ok } from 'uvu/assert'
-import { temporaryFolder } from '../../scripts/temporary-folder.ts'
 import { clusterTest } from '../support/cluster-test.ts'
 import type { service } from '../support/programs/ledger-service.ts'
 import { breakSometimes } from '../support/relay.ts'
+import { temporaryFolder } from '../support/temporary-folder.ts'
 import { waitUntil } from '../support/wait-until.ts'
 
 const test = clusterTest('exactly once')

@@ -7,10 +7,10 @@ import { type ReplicaStatus, Table } from '@quorate/core'
 import { emptyGroupState } from '@quorate/core/internal/simulation'
 import { CorosyncCluster } from '@quorate/testkit'
 import { equal, is, match, ok } from 'uvu/assert'
-import { temporaryFolder } from '../../scripts/temporary-folder.ts'
 import { clusterTest, longTokenMs } from '../support/cluster-test.ts'
 import { Remote } from '../support/remote.ts'
 import { boundedOtherwise, machine, stateKinds } from '../support/state-kinds.ts'
+import { temporaryFolder } from '../support/temporary-folder.ts'
 import { waitUntil } from '../support/wait-until.ts'
 
 // The nodes run as the package runs them, without the determinism guard.

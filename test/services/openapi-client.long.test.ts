@@ -6,8 +6,9 @@ import { DevGroup } from '@quorate/server'
 import { service } from 'quorate'
 import { suite } from 'uvu'
 import { equal, ok } from 'uvu/assert'
-import { temporaryFolder } from '../../scripts/temporary-folder.ts'
-import { run, tool } from '../../scripts/tools.ts'
+import { readPaths } from '../support/openapi.ts'
+import { temporaryFolder } from '../support/temporary-folder.ts'
+import { run, tool } from '../support/tools.ts'
 
 interface Operation {
   readonly operationId?: string
@@ -18,8 +19,9 @@ const test = suite<{ paths: Record<string, Record<string, Operation>>; folder: s
 
 test.before(async (context) => {
   await using group = await DevGroup.open(service, { log: null })
-  const document = await (await fetch(`${group.url(1)}/openapi.json`)).text()
-  context.paths = JSON.parse(document).paths
+  context.paths = await readPaths(group.url(1))
+  const own = (await (await fetch(`${group.url(1)}/openapi.json`)).json()) as object
+  const document = JSON.stringify({ ...own, paths: context.paths })
   context.folder = temporaryFolder('openapi')
   writeFileSync(join(context.folder, 'openapi.json'), document)
 })

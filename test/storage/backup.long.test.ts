@@ -5,8 +5,8 @@ import { join } from 'node:path'
 import { StoreClient } from '@quorate/client'
 import { type ClusterNode, CorosyncCluster } from '@quorate/testkit'
 import { equal, is, ok } from 'uvu/assert'
-import { temporaryFolder } from '../../scripts/temporary-folder.ts'
 import { clusterTest, longTokenMs } from '../support/cluster-test.ts'
+import { temporaryFolder } from '../support/temporary-folder.ts'
 import { hangLimitMs, waitUntil } from '../support/wait-until.ts'
 
 const test = clusterTest('a backup under load')

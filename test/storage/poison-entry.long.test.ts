@@ -7,9 +7,9 @@ import { MemoryNetwork, openReplica } from '@quorate/core'
 import { openStorage } from '@quorate/storage'
 import { test } from 'uvu'
 import { is, match, ok } from 'uvu/assert'
-import { root } from '../../scripts/root.ts'
-import { temporaryFolder } from '../../scripts/temporary-folder.ts'
-import { outcomeOf, run } from '../../scripts/tools.ts'
+import { temporaryFolder } from '../support/temporary-folder.ts'
+import { outcomeOf, run } from '../support/tools.ts'
+import { root } from '../support/workspace.ts'
 import { defineSteps, type machine } from './poison-machine.ts'
 
 const voters = [1, 2, 3]

@@ -11,8 +11,8 @@ import { MemoryNetwork, openReplica, type Replica } from '@quorate/core'
 import { backUp, openStorage } from '@quorate/storage'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
-import { temporaryFolder } from '../../scripts/temporary-folder.ts'
 import { stock } from '../support/programs/stock.ts'
+import { temporaryFolder } from '../support/temporary-folder.ts'
 
 const test = suite('quorate as a program')
 const main = 'services/quorate/src/main.ts'

@@ -7,7 +7,7 @@ import { defineMachine, MemoryNetwork, openReplica, type Replica, type Role } fr
 import { openStorage } from '@quorate/storage'
 import { suite } from 'uvu'
 import { is, ok } from 'uvu/assert'
-import { temporaryFolder } from '../../scripts/temporary-folder.ts'
+import { temporaryFolder } from '../support/temporary-folder.ts'
 import { waitUntil } from '../support/wait-until.ts'
 
 const test = suite('disk use')

@@ -7,7 +7,7 @@ import { defineMachine, MemoryNetwork, openReplica } from '@quorate/core'
 import { openStorage } from '@quorate/storage'
 import { test } from 'uvu'
 import { is } from 'uvu/assert'
-import { temporaryFolder } from '../../scripts/temporary-folder.ts'
+import { temporaryFolder } from '../support/temporary-folder.ts'
 
 const counter = defineMachine({
   name: 'counter',

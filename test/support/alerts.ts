@@ -5,10 +5,12 @@ import { existsSync } from 'node:fs'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { promtoolPath } from '../../scripts/install-packages.ts'
-import { root } from '../../scripts/root.ts'
+import { root } from './workspace.ts'
 
 export const rulesPath: string = join(root, 'debian/prometheus/alerts.yml')
+
+/** Path of Prometheus' tool for rules and metrics, which `npm run test:all` installs. */
+export const promtoolPath = '/opt/quorate-peers/promtool'
 
 /** Why tests that need promtool must be skipped; `undefined` if they can run. */
 export const promtoolProblem: string | undefined = existsSync(promtoolPath)

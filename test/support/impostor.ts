@@ -2,8 +2,8 @@
 
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { temporaryFolder } from '../../scripts/temporary-folder.ts'
-import { run } from '../../scripts/tools.ts'
+import { temporaryFolder } from './temporary-folder.ts'
+import { run } from './tools.ts'
 
 /** The user `nobody`. */
 export const impostorUid = 65_534

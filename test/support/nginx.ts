@@ -6,9 +6,9 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { listen } from '@quorate/server/internal'
-import { root } from '../../scripts/root.ts'
-import { temporaryFolder } from '../../scripts/temporary-folder.ts'
+import { temporaryFolder } from './temporary-folder.ts'
 import { waitUntil } from './wait-until.ts'
+import { root } from './workspace.ts'
 
 export const hasNginx = spawnSync('nginx', ['-v']).error === undefined
 if (!hasNginx) console.error('Tests with nginx are skipped. Install it: apt-get install nginx-light.')

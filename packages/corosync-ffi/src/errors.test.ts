@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
+import { explainMissingHeader, findHeader } from '@quorate/test-support/unpack-corosync'
 import { test } from 'uvu'
 import { equal, instance, is, match, not, throws } from 'uvu/assert'
-import { explainMissingHeader, findHeader } from '../../../scripts/unpack-corosync.ts'
 import { CorosyncError, statusCode, statuses, unwrap } from './errors.ts'
 
 function failure(status: number): CorosyncError {

@@ -2,9 +2,9 @@
 // skipped without them.
 
 import { readFileSync } from 'node:fs'
+import { explainMissingHeader, findHeader } from '@quorate/test-support/unpack-corosync'
 import { test } from 'uvu'
 import { equal, ok } from 'uvu/assert'
-import { explainMissingHeader, findHeader } from '../../../scripts/unpack-corosync.ts'
 import { libcmap, libcpg, libquorum, libvotequorum } from './libraries.ts'
 import { parsePrototype } from './library.ts'
 

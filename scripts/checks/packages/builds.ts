@@ -2,10 +2,10 @@
 
 import { cpSync, existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { temporaryFolder } from '@quorate/test-support/temporary-folder'
+import { outcomeOf, run } from '@quorate/test-support/tools'
+import { root } from '@quorate/test-support/workspace'
 import { equal, match } from 'uvu/assert'
-import { root } from '../../root.ts'
-import { temporaryFolder } from '../../temporary-folder.ts'
-import { outcomeOf, run } from '../../tools.ts'
 
 /** A use of each package, which is imported as `it`. */
 const uses = {

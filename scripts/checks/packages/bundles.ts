@@ -6,11 +6,11 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { DevGroup } from '@quorate/server'
 import { storeService } from '@quorate/store'
+import { temporaryFolder } from '@quorate/test-support/temporary-folder'
+import { run } from '@quorate/test-support/tools'
 import { build } from 'esbuild'
 import { is } from 'uvu/assert'
 import { hangLimitMs, waitUntil } from '../../../test/support/wait-until.ts'
-import { temporaryFolder } from '../../temporary-folder.ts'
-import { run } from '../../tools.ts'
 
 const nextPackages = ['next@15.5.31', 'react@19', 'react-dom@19']
 

@@ -2,11 +2,11 @@
 
 import { readdirSync, readFileSync, realpathSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
+import { temporaryFolder } from '@quorate/test-support/temporary-folder'
+import { run, tool } from '@quorate/test-support/tools'
 import { build } from 'esbuild'
 import { equal, match, not, ok } from 'uvu/assert'
 import { build as buildWithVite } from 'vite'
-import { temporaryFolder } from '../../temporary-folder.ts'
-import { run, tool } from '../../tools.ts'
 import { packedManifest } from './installed.ts'
 
 const dependenciesMax = 5

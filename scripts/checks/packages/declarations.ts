@@ -3,12 +3,12 @@
 
 import { copyFileSync, mkdirSync, readFileSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { temporaryFolder } from '@quorate/test-support/temporary-folder'
+import { run, tool } from '@quorate/test-support/tools'
+import { pathsBelow, root } from '@quorate/test-support/workspace'
 import { ok } from 'uvu/assert'
-import { pathsBelow, readCodeBlocks } from '../../docs/markdown.ts'
+import { readCodeBlocks } from '../../docs/markdown.ts'
 import { isPublic } from '../../docs/public-api.ts'
-import { root } from '../../root.ts'
-import { temporaryFolder } from '../../temporary-folder.ts'
-import { run, tool } from '../../tools.ts'
 
 /** Code by its path. */
 type Sources = Readonly<Record<string, string>>

@@ -3,8 +3,8 @@
 
 import { existsSync, mkdirSync, realpathSync, symlinkSync } from 'node:fs'
 import { basename, dirname, join, relative } from 'node:path'
-import { packageFolders } from '../../root.ts'
-import { run } from '../../tools.ts'
+import { run } from '@quorate/test-support/tools'
+import { packageFolders } from '@quorate/test-support/workspace'
 import type { Manifest } from './published.ts'
 
 /** Returns the package.json of a tarball. */

@@ -3,12 +3,12 @@
 import { copyFileSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { DevGroup } from '@quorate/server'
+import { run } from '@quorate/test-support/tools'
+import { root } from '@quorate/test-support/workspace'
 import { build } from 'esbuild'
 import { service } from 'quorate'
 import { ok } from 'uvu/assert'
 import { hangLimitMs } from '../../../test/support/wait-until.ts'
-import { root } from '../../root.ts'
-import { run } from '../../tools.ts'
 import { createProject } from './bundles.ts'
 
 interface Runner {

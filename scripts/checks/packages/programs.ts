@@ -2,7 +2,7 @@
 
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { outcomeOf } from '../../tools.ts'
+import { outcomeOf } from '@quorate/test-support/tools'
 
 const simulation = `
 import { defineMachine } from '@quorate/core'

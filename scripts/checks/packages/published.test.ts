@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { packageFolders, root } from '@quorate/test-support/workspace'
 import { test } from 'uvu'
 import { equal, match } from 'uvu/assert'
-import { packageFolders, root } from '../../root.ts'
 import { manifestProblems, tarballProblems } from './published.ts'
 
 const sound = ['package/README.md', 'package/LICENSE', 'package/package.json', 'package/dist/index.js']

@@ -2,9 +2,9 @@
 
 import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { packageFolders, root } from '../../root.ts'
-import { temporaryFolder } from '../../temporary-folder.ts'
-import { run, tool } from '../../tools.ts'
+import { temporaryFolder } from '@quorate/test-support/temporary-folder'
+import { run, tool } from '@quorate/test-support/tools'
+import { packageFolders, root } from '@quorate/test-support/workspace'
 
 /**
  * Builds packages of `workspace`, and writes their tarballs into `folder`. Uses pnpm, because `npm pack` would keep

@@ -5,9 +5,9 @@ import { once } from 'node:events'
 import { mkdirSync, readdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { join } from 'node:path'
+import { temporaryFolder } from '@quorate/test-support/temporary-folder'
 import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
-import { temporaryFolder } from '../../../scripts/temporary-folder.ts'
 import { editNodeList, leaveCluster, managedMark, type NodeEntry } from './node-list.ts'
 
 const editor = join(import.meta.dirname, 'node-list.pl')

@@ -9,8 +9,8 @@ import {
   type Stage,
   servePlayground,
 } from '@quorate/server/internal/playground'
+import { unpackCorosync } from '@quorate/test-support/unpack-corosync'
 import { clusterUnavailable } from '@quorate/testkit'
-import { unpackCorosync } from '../../../scripts/unpack-corosync.ts'
 import { examples, service } from '../src/serve.ts'
 import { openCorosyncStage } from './on-corosync.ts'
 import { runSampleLoad } from './sample-load.ts'

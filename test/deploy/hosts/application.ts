@@ -4,8 +4,8 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { is, ok } from 'uvu/assert'
-import { root } from '../../../scripts/root.ts'
 import { buildFromSources } from '../../support/deploy/build.ts'
+import { root } from '../../support/workspace.ts'
 import { untilOutput } from './notes.ts'
 import { bootFresh, caseOf, host, hostSuite, hosts, runBlocks, runCase } from './set-up.ts'
 

@@ -2,10 +2,10 @@
 
 import { join } from 'node:path'
 import { equal, is, match } from 'uvu/assert'
-import { root } from '../../../scripts/root.ts'
 import { buildFromSources } from '../../support/deploy/build.ts'
 import { home } from '../../support/deploy/host.ts'
 import { waitUntil } from '../../support/wait-until.ts'
+import { root } from '../../support/workspace.ts'
 import { host, hostSuite, installCluster, untilReady } from './set-up.ts'
 
 const test = hostSuite('bursts')

@@ -3,9 +3,9 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { equal, is, match, ok, throws } from 'uvu/assert'
-import { root } from '../../../scripts/root.ts'
 import { readBlocks } from '../../support/deploy/page-blocks.ts'
 import { waitUntil } from '../../support/wait-until.ts'
+import { root } from '../../support/workspace.ts'
 import { attackService } from './attacks.ts'
 import {
   deployPage,

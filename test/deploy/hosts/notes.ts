@@ -3,11 +3,11 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { equal, match } from 'uvu/assert'
-import { root } from '../../../scripts/root.ts'
-import { temporaryFolder } from '../../../scripts/temporary-folder.ts'
 import { buildFromSources } from '../../support/deploy/build.ts'
 import { home } from '../../support/deploy/host.ts'
+import { temporaryFolder } from '../../support/temporary-folder.ts'
 import { waitForValue } from '../../support/wait-until.ts'
+import { root } from '../../support/workspace.ts'
 import { host, hosts } from './set-up.ts'
 
 const folder = temporaryFolder('notes')

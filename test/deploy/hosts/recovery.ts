@@ -4,9 +4,9 @@ import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { equal, is, match, ok } from 'uvu/assert'
-import { temporaryFolder } from '../../../scripts/temporary-folder.ts'
-import { run } from '../../../scripts/tools.ts'
 import { home } from '../../support/deploy/host.ts'
+import { temporaryFolder } from '../../support/temporary-folder.ts'
+import { run } from '../../support/tools.ts'
 import { waitUntil } from '../../support/wait-until.ts'
 import {
   bootFresh,

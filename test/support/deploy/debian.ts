@@ -1,6 +1,6 @@
 // Installs Debian 12 for a test host, on which the test then runs the commands of docs/deploy.md.
 
-import { run } from '../../../scripts/tools.ts'
+import { run } from '../tools.ts'
 import { home } from './host.ts'
 
 /** Packages that a host needs to boot, and to run the commands of docs/deploy.md. */

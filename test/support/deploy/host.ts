@@ -5,7 +5,7 @@ import { once } from 'node:events'
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { ClusterNode } from '@quorate/testkit'
-import { afterDeath } from '../../../scripts/temporary-folder.ts'
+import { afterDeath } from '../temporary-folder.ts'
 import { waitUntil } from '../wait-until.ts'
 
 /** Home directory of root on each host. */

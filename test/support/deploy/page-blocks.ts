@@ -12,7 +12,7 @@
 
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { root } from '../../../scripts/root.ts'
+import { root } from '../workspace.ts'
 
 export interface Block {
   readonly text: string

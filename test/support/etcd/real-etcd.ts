@@ -6,8 +6,8 @@ import { readFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { listen } from '@quorate/server/internal'
 import protobuf, { type Root } from 'protobufjs'
-import { temporaryFolder } from '../../../scripts/temporary-folder.ts'
 import { peers } from '../peers.ts'
+import { temporaryFolder } from '../temporary-folder.ts'
 import { waitUntil } from '../wait-until.ts'
 
 const files = [

@@ -3,10 +3,10 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { StoreClient } from '@quorate/client'
+import { temporaryFolder } from '@quorate/test-support/temporary-folder'
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
-import { temporaryFolder } from '../../../../scripts/temporary-folder.ts'
 import { type Nodes, openNodes, start, timeouts, token } from '../program.test-support.ts'
 
 const test = suite<{ nodes: Nodes; client: StoreClient }>('quorate kv follow')

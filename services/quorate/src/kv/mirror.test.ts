@@ -12,9 +12,9 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import { setEffectiveUser, setGroups } from '@quorate/test-support/switch-user'
+import { temporaryFolder } from '@quorate/test-support/temporary-folder'
 import { suite } from 'uvu'
 import { equal, is, not, throws } from 'uvu/assert'
-import { temporaryFolder } from '../../../../scripts/temporary-folder.ts'
 import { Mirror } from './mirror.ts'
 
 const test = suite('a folder that follows keys')

@@ -5,10 +5,10 @@ import { once } from 'node:events'
 import { existsSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { temporaryFolder } from '@quorate/test-support/temporary-folder'
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import { is } from 'uvu/assert'
-import { temporaryFolder } from '../../../../scripts/temporary-folder.ts'
 import { type Nodes, openNodes, urlsOf } from '../program.test-support.ts'
 
 const test = suite<{ nodes: Nodes }>('quorate lock run, when its terminal closes')

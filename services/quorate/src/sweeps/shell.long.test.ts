@@ -13,10 +13,10 @@ import {
   oddNumbers,
   oddTexts,
 } from '@quorate/test-support/sweep'
+import { temporaryFolder } from '@quorate/test-support/temporary-folder'
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
-import { temporaryFolder } from '../../../../scripts/temporary-folder.ts'
 import { finish, start, token } from '../program.test-support.ts'
 import { createQuorate } from '../program.ts'
 import { Clients, Stage } from './stage.test-support.ts'

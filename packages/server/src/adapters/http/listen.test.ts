@@ -2,12 +2,11 @@
 
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { temporaryFolder } from '@quorate/test-support/temporary-folder'
+import { run } from '@quorate/test-support/tools'
+import { packageFolders, pathsBelow, root } from '@quorate/test-support/workspace'
 import { test } from 'uvu'
 import { equal, ok } from 'uvu/assert'
-import { pathsBelow } from '../../../../../scripts/docs/markdown.ts'
-import { packageFolders, root } from '../../../../../scripts/root.ts'
-import { temporaryFolder } from '../../../../../scripts/temporary-folder.ts'
-import { run } from '../../../../../scripts/tools.ts'
 
 test('each worker of node:cluster has its own port, and a private socket file', async () => {
   const main = join(temporaryFolder('workers'), 'main.mjs')

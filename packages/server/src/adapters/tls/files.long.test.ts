@@ -6,10 +6,10 @@ import { copyFileSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { Nodes, resultOf } from '@quorate/client/base'
+import { temporaryFolder } from '@quorate/test-support/temporary-folder'
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
 import { equal, is, match, throws } from 'uvu/assert'
-import { temporaryFolder } from '../../../../../scripts/temporary-folder.ts'
 import { Tls, type TlsPaths } from './files.ts'
 
 const folder = temporaryFolder('pairs')

@@ -1,8 +1,8 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { temporaryFolder } from '@quorate/test-support/temporary-folder'
 import { test } from 'uvu'
 import { equal, match } from 'uvu/assert'
-import { temporaryFolder } from '../../../../../scripts/temporary-folder.ts'
 import { countCrashes } from './crashes.ts'
 
 const start = (folder: string): string[] =>

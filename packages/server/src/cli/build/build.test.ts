@@ -4,9 +4,9 @@ import { rejects } from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { mkdirSync, realpathSync, writeFileSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
+import { temporaryFolder } from '@quorate/test-support/temporary-folder'
 import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
-import { temporaryFolder } from '../../../../../scripts/temporary-folder.ts'
 import { buildService } from './build.ts'
 
 const project = realpathSync(temporaryFolder('project'))

@@ -1,11 +1,10 @@
 import { execFileSync } from 'node:child_process'
 import { chmodSync, mkdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { temporaryFolder } from '@quorate/test-support/temporary-folder'
+import { pathsBelow, root } from '@quorate/test-support/workspace'
 import { test } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
-import { pathsBelow } from '../../../../../scripts/docs/markdown.ts'
-import { root } from '../../../../../scripts/root.ts'
-import { temporaryFolder } from '../../../../../scripts/temporary-folder.ts'
 import { isExposed, listWithCopies, protectSettings } from './secrets.ts'
 
 const folder = temporaryFolder('secrets')

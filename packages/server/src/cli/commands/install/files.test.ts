@@ -2,9 +2,9 @@
 
 import { execFileSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
+import { temporaryFolder } from '@quorate/test-support/temporary-folder'
 import { test } from 'uvu'
 import { equal, match } from 'uvu/assert'
-import { temporaryFolder } from '../../../../../../scripts/temporary-folder.ts'
 import { formatFiles, locateFiles } from './files.ts'
 
 const files = formatFiles({ name: 'quorate', group: 'quorate', directPort: 5405 }, '/usr/bin/node')

@@ -16,9 +16,9 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { basename, delimiter, dirname, join } from 'node:path'
-import { root } from './root.ts'
 import { afterDeath, temporaryFolder } from './temporary-folder.ts'
 import { run } from './tools.ts'
+import { root } from './workspace.ts'
 
 const cache = join(root, 'node_modules/.cache/quorate-corosync')
 

@@ -2,7 +2,7 @@
 
 import { execFile } from 'node:child_process'
 import { join } from 'node:path'
-import { root } from './root.ts'
+import { root } from './workspace.ts'
 
 /** Returns the path of a program that the root's devDependencies install. */
 export function tool(name: string): string {

@@ -6,13 +6,13 @@ import { existsSync } from 'node:fs'
 import { createInterface } from 'node:readline'
 import { test } from 'uvu'
 import { is } from 'uvu/assert'
-import { waitUntil } from '../test/support/wait-until.ts'
-import { root } from './root.ts'
+import { waitUntil } from './wait-until.ts'
+import { root } from './workspace.ts'
 
 /** Starts a process that makes a folder and ends when its stdin closes. It has a process group of its own. */
 async function makeFolder() {
   const program = `
-    const { temporaryFolder } = await import('./scripts/temporary-folder.ts')
+    const { temporaryFolder } = await import('./test/support/temporary-folder.ts')
     console.log(temporaryFolder('test'))
     process.stdin.resume()`
   const args = [...process.execArgv, '--input-type=module', '--eval', program]

@@ -1,0 +1,132 @@
+// Checks the rules about imports that the linter cannot express briefly: the size of circles, the order of the server's
+// layers, and that packages stay independent of our scripts.
+
+import { readFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { pathsBelow, root } from '@quorate/test-support/workspace'
+import { test } from 'uvu'
+import { equal } from 'uvu/assert'
+
+/** The layers of `packages/server/src`. Each may import only the layers after it. */
+const serverLayers = ['cli', 'node', 'admin', 'adapters', 'dispatch', 'service', 'access', 'overload']
+
+/** The files of a circle can only be understood together. The linter forbids circles of values, and this counts types, too. */
+const filesMax = 3
+
+/** The module in `import … from`, `export … from`, `import '…'` or `import('…')`. */
+const importedModules = /(?:^(?:import|export) [^'=(]*\bfrom |^import |\bimport\(\s*)'([^']+)'/gm
+
+/** Returns the names of the packages that a file imports, and the paths of the files. */
+const listImports = (path: string, text: string): string[] =>
+  [...text.matchAll(importedModules)].map(([, name = '']) =>
+    name.startsWith('.') ? join(dirname(path), name) : name,
+  )
+
+const sources = new Map(
+  [...pathsBelow('.', '.ts'), ...pathsBelow('.', '.tsx')].map((path) => [
+    path,
+    readFileSync(join(root, path), 'utf8'),
+  ]),
+)
+
+/** Returns each import of the repository that `isForbidden` objects to. */
+const findImports = (isForbidden: (path: string, imported: string) => boolean): string[] =>
+  [...sources].flatMap(([path, text]) =>
+    listImports(path, text)
+      .filter((imported) => isForbidden(path, imported))
+      .map((imported) => `${path} imports ${imported}`),
+  )
+
+/** Returns the position of a file's layer in `serverLayers`, or -1 if it belongs to none. */
+const findLayer = (path: string): number =>
+  serverLayers.findIndex((layer) => path.startsWith(`packages/server/src/${layer}/`))
+
+function breaksServerLayers(path: string, imported: string): boolean {
+  const layer = findLayer(path)
+  if (layer === -1 || /\.test(-support)?\.ts$/.test(path)) return false
+  // The entry points export all layers, so only the top layer may import them.
+  if (/^packages\/server\/src\/(index|http|internal)\.ts$/.test(imported)) return layer > 0
+  if (/^(fastify|@fastify\/)/.test(imported)) return layer > serverLayers.indexOf('adapters')
+  const importedLayer = findLayer(imported)
+  return importedLayer !== -1 && importedLayer < layer
+}
+
+test('a layer of the server imports only lower layers, and no layer below the adapters imports Fastify', () => {
+  equal(findImports(breaksServerLayers), [])
+})
+
+test('the check of the layers tells an import from above from one from below', () => {
+  const server = 'packages/server/src'
+  for (const [imported, isForbidden] of [
+    [`${server}/adapters/http/app.ts`, true],
+    [`${server}/index.ts`, true],
+    ['fastify', true],
+    ['@fastify/cors', true],
+    [`${server}/dispatch/audit.ts`, false],
+    [`${server}/access/rules.ts`, false],
+    [`${server}/errors.ts`, false],
+  ] as const)
+    equal(breaksServerLayers(`${server}/dispatch/deep/probe.ts`, imported), isForbidden, imported)
+})
+
+test("packages, services, examples and the tests' support import nothing from scripts", () => {
+  const found = findImports(
+    (path, imported) =>
+      /^(packages|services|examples|test\/support)\//.test(path) && imported.startsWith('scripts/'),
+  )
+  equal(found, [], 'Move what they need to test/support')
+})
+
+/** Returns each group of more than `filesMax` files in which every file imports all others, directly or not. */
+function findLargeCircles(texts: ReadonlyMap<string, string>): string[][] {
+  const imports = new Map([...texts].map(([path, text]) => [path, listImports(path, text)]))
+  const reachable = new Map([...texts.keys()].map((path) => [path, findReachable(path, imports)]))
+  return [...reachable].flatMap(([path, reached]) => {
+    const circle = [...reached].filter((other) => reachable.get(other)?.has(path)).sort()
+    // Each file of a circle finds it, and only the first one reports it.
+    return circle.length > filesMax && circle[0] === path ? [circle] : []
+  })
+}
+
+function findReachable(start: string, imports: ReadonlyMap<string, readonly string[]>): Set<string> {
+  const reached = new Set([start])
+  // The loop also visits the paths that it adds.
+  for (const path of reached) for (const imported of imports.get(path) ?? []) reached.add(imported)
+  return reached
+}
+
+test('no import circle has more than three files, counting types', () => {
+  equal(
+    findLargeCircles(sources),
+    [],
+    'Move the declarations that these files share into a file of their own',
+  )
+})
+
+const circleOfThree = new Map([
+  ['a.ts', "import { b } from './b.ts'"],
+  ['b.ts', "import { c } from './c.ts'"],
+  ['c.ts', "import type { A } from './a.ts'\nimport { d } from './inner/d.ts'"],
+  ['inner/d.ts', "// import { a } from '../a.ts'"],
+])
+
+test('a circle of three files is allowed', () => {
+  equal(findLargeCircles(circleOfThree), [])
+})
+
+test('every kind of import can add a fourth file to a circle', () => {
+  for (const text of [
+    "import type { A } from '../a.ts'",
+    "import {\n  type A,\n  a,\n} from '../a.ts'",
+    "import * as c from '../c.ts'",
+    "import '../a.ts'",
+    "export * from '../a.ts'",
+    "export type { A } from '../a.ts'",
+    "type A = import('../a.ts').A",
+  ]) {
+    const texts = new Map(circleOfThree).set('inner/d.ts', text)
+    equal(findLargeCircles(texts), [['a.ts', 'b.ts', 'c.ts', 'inner/d.ts']], text)
+  }
+})
+
+test.run()
