@@ -3,7 +3,7 @@
 import { createCli, main, UsageError } from '@quorate/server/internal/command-line'
 import { unpackCorosync } from '@quorate/test-support/unpack-corosync'
 import { buildTools, hostTools, installCorosync, installPromtool } from './install-packages.ts'
-import { isCheck, needsCorosync, noTests, playsSample, selectTests } from './test/files.ts'
+import { isCheck, isSlow, needsCorosync, noTests, playsSample, selectTests } from './test/files.ts'
 import { runTests } from './test/run.ts'
 
 /** Debian packages that the long tests need. A test compares the C headers in `-dev` packages with our prototypes. */
@@ -23,14 +23,22 @@ const forLongTests = [
   'libvotequorum-dev',
 ]
 
+function describeRest(files: readonly string[]): string {
+  const [slow, checks, sampled] = [isSlow, isCheck, playsSample].map((is) => files.filter(is).length)
+  return `Left to "npm test -- --rest": ${slow} slow files, ${checks} checks, and the remaining cases of ${sampled} sampled files.`
+}
+
 const cli = createCli(
   'npm test --',
-  'Runs the fast tests. Slow sweeps and simulations play a sample of their cases.',
+  "Runs the framework's tests, the suites on real daemons, and the quick files of all other packages.",
 )
-  .argument('[patterns...]', 'only the test files whose path contains one of these, with all their cases')
+  .argument(
+    '[patterns...]',
+    'only the files whose path contains one of these, slow or not, with all their cases',
+  )
   .option(
     '--rest',
-    'what npm test leaves out: the checks of npm run check, and all cases of the sampled files',
+    'what npm test leaves out: the slow files (*.slow.test.ts), the checks of npm run check, and all cases of the sampled files',
   )
   .option('--all', 'everything, with the long tests (*.long.test.ts), as npm run test:all does')
   .option('--list', 'prints the paths of the test files, and runs none')
@@ -46,9 +54,10 @@ On GitHub Actions, --all also fails if a test was skipped.`,
     if (rest && (long || patterns.length > 0))
       throw new UsageError('--rest takes neither --all nor patterns.')
     const isSample = !long && !rest && patterns.length === 0
-    let files = selectTests({ patterns, long })
-    if (isSample) files = files.filter((file) => !isCheck(file))
-    if (rest) files = files.filter((file) => isCheck(file) || playsSample(file))
+    const selected = selectTests({ patterns, long })
+    let files = selected
+    if (isSample) files = selected.filter((file) => !isCheck(file) && !isSlow(file))
+    if (rest) files = selected.filter((file) => isCheck(file) || isSlow(file) || playsSample(file))
     if (files.length === 0) throw new UsageError(noTests(patterns))
     if (list) return console.log(files.join('\n'))
     if (long && files.some((path) => path.startsWith('test/'))) installCorosync(...forLongTests)
@@ -64,7 +73,10 @@ On GitHub Actions, --all also fails if a test was skipped.`,
     if (!long) delete process.env['NODE_EXTRA_CA_CERTS']
     // Several tests build the Debian package. With the default level, each takes minutes.
     process.env['DPKG_DEB_COMPRESSOR_LEVEL'] = '0'
-    const { failed, skipped } = await runTests(files, long ? { timeoutMs: 3_600_000 } : {})
+    const { failed, skipped } = await runTests(files, {
+      ...(long && { timeoutMs: 3_600_000 }),
+      ...(isSample && { areQuick: true, omitted: describeRest(selected) }),
+    })
     // A skip would go unnoticed in a green workflow.
     if (failed > 0 || (long && skipped > 0 && 'GITHUB_ACTIONS' in process.env)) process.exitCode = 1
   })

@@ -1,4 +1,4 @@
-// Two users compete for seats, while nodes crash. simulation.test.ts plays this file.
+// Two users compete for seats, while nodes crash. simulation.slow.test.ts plays this file.
 
 import { strict as assert } from 'node:assert'
 import { type SimulatedCaller, simulateService } from '@quorate/testkit'

@@ -84,7 +84,7 @@ const core = 'packages/core/src'
 const tests = readdirSync(join(root, core), { recursive: true, encoding: 'utf8' })
   .filter((name) => name.endsWith('.test.ts'))
   .map((name) => join(core, name))
-  .concat('test/replica/effects.test.ts')
+  .concat('test/replica/effects.slow.test.ts')
   .map((path) => ({ path, text: readFileSync(join(root, path), 'utf8') }))
 
 /** Returns the test file that runs a scenario with the fault; `null` if there is none. */

@@ -1,4 +1,5 @@
-// Finds the test files. `npm test` runs `*.test.ts`, and `npm run test:all` also runs `*.long.test.ts`.
+// Finds the test files. `npm test` runs `NAME.test.ts`, `npm test -- --rest` runs `NAME.slow.test.ts`, and only
+// `npm run test:all` runs `NAME.long.test.ts`.
 
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { dirname, join, relative, sep } from 'node:path'
@@ -41,6 +42,9 @@ export function noTests(patterns: readonly string[]): string {
 /** Returns whether a file belongs to `npm run check`: types, lint, documentation and the like. */
 export const isCheck = (file: string): boolean => file.startsWith('scripts/checks/')
 
+/** Returns whether `npm test` leaves a file to `--rest`. */
+export const isSlow = (file: string): boolean => file.endsWith('.slow.test.ts')
+
 /** Returns whether a test file plays only a sample of its cases in `npm test`. */
 export const playsSample = (file: string): boolean =>
   readTestCode(file).has(join(root, 'test/support/sample.ts'))
@@ -73,7 +77,8 @@ export function formBatches(files: readonly string[]): string[][] {
     }
     batch.push(file)
   }
-  return batches
+  // Small batches come last, so that all cores finish at about the same time.
+  return batches.sort((a, b) => b.length - a.length)
 }
 
 /** A file that changes or measures its process says so in a comment. Long tests and checks gain nothing by sharing. */

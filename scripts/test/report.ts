@@ -60,8 +60,8 @@ export class Report {
     this.#failures.push(problem)
   }
 
-  /** Prints the slowest files, why tests were skipped, all failures and, as the last line, the counts. */
-  summarize(): Counts {
+  /** Prints the slowest files, what was skipped or omitted, all failures and, as the last line, the counts. */
+  summarize(omitted?: string): Counts {
     clearInterval(this.#progress)
     const files = this.#files
     const slowest = files.toSorted((a, b) => b.durationMs - a.durationMs).slice(0, slowestCount)
@@ -73,6 +73,7 @@ export class Report {
     console.log()
     for (const { durationMs, path } of slowest) console.log(`slow ${seconds(durationMs)}  ${path}`)
     for (const reason of new Set(reasons)) console.log(reason)
+    if (omitted !== undefined) console.log(omitted)
     for (const problem of this.#failures) console.log(`FAIL ${problem}`)
     console.log(`${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ''}`)
     return { passed, failed, skipped }

@@ -11,6 +11,10 @@ export interface RunOptions {
   readonly timeoutMs?: number
   /** Time in ms for leftover processes to end by themselves after the tests. 30,000 by default. */
   readonly leftoversMs?: number
+  /** True if the files without daemons are light enough to run beside those with daemons. */
+  readonly areQuick?: boolean
+  /** A line for the summary that says what this run leaves out. */
+  readonly omitted?: string
 }
 
 /** Runs `files`, paths below the root, and reports on stdout. */
@@ -29,29 +33,28 @@ export async function runTests(files: readonly string[], options: RunOptions = {
   const cores = availableParallelism()
   const onDaemons = files.filter(startsDaemons)
   const others = files.filter((file) => !onDaemons.includes(file))
-  // Corosync takes a node that gets no CPU time for dead. So each of these files has a core, and no other test runs.
-  await runBatches(
-    onDaemons.map((file) => [file]),
-    cores,
-    batchOptions,
-  )
+  const daemonQueue = onDaemons.map((file) => [file])
+  const queue = formBatches(others)
+  // Corosync declares a node dead if it gets no CPU time, so there is at most one of these files for each core. Only quick
+  // files may run beside them, one at a time.
+  const daemons = runBatches(daemonQueue, cores, batchOptions)
+  if (!options.areQuick) await daemons
   // One more than there are cores, since tests spend some of their time waiting.
-  await runBatches(formBatches(others), cores + 1, batchOptions)
+  await Promise.all([
+    runBatches(queue, 1, batchOptions),
+    daemons.then(() => runBatches(queue, cores, batchOptions)),
+  ])
   for (const { command } of await untilEnded(mark, options.leftoversMs ?? 30_000))
     report.fail(`left running by a test: ${command}`)
   await endProcesses(mark)
   if (interrupted.aborted) report.fail('interrupted before all tests had run')
-  return report.summarize()
+  return report.summarize(options.omitted)
 }
 
-async function runBatches(
-  batches: readonly string[][],
-  concurrency: number,
-  options: BatchOptions,
-): Promise<void> {
-  const queue = batches.values()
+/** Takes batches from the front of `queue` until it is empty. */
+async function runBatches(queue: string[][], concurrency: number, options: BatchOptions): Promise<void> {
   const work = async (): Promise<void> => {
-    for (const batch of queue) await runBatch(batch, options)
+    for (let batch = queue.shift(); batch !== undefined; batch = queue.shift()) await runBatch(batch, options)
   }
   await Promise.all(Array.from({ length: concurrency }, work))
 }

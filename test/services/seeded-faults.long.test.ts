@@ -1,4 +1,4 @@
-// The simulation of the services notices each of their seeded faults. scenarios.test.ts passes without the faults.
+// The simulation of the services notices each of their seeded faults. scenarios.slow.test.ts passes without the faults.
 
 import { spawnSync } from 'node:child_process'
 import { runSimulation } from '@quorate/testkit'

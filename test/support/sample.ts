@@ -1,5 +1,5 @@
-// `npm test` stays short, because slow sweeps and simulations play only a sample of their cases in it. `npm test -- --rest`
-// then runs each file that imports this module again, with all cases. A file that you run by name plays all cases, too.
+// The framework's random tests and the suites on real daemons play only a sample of their cases in `npm test`.
+// `npm test -- --rest` runs each file that imports this module again, with all cases, and so does naming the file.
 
 /** True in `npm test` without arguments. */
 export const isSample: boolean = process.env['QUORATE_TEST_SAMPLE'] === '1'

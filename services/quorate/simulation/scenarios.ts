@@ -1,4 +1,4 @@
-// The promises of the clients, each with the faults that once broke it. scenarios.test.ts plays them, and
+// The promises of the clients, each with the faults that once broke it. scenarios.slow.test.ts plays them, and
 // seeded-faults.long.test.ts plays them with faulty code.
 
 import { strict as assert } from 'node:assert'

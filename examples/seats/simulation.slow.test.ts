@@ -1,4 +1,3 @@
-import { unlessSample } from '@quorate/test-support/sample'
 import { runSimulation } from '@quorate/testkit'
 import { test } from 'uvu'
 import { equal, match, ok } from 'uvu/assert'
@@ -6,7 +5,7 @@ import play from './simulation.ts'
 
 const file = new URL('simulation.ts', import.meta.url)
 
-unlessSample(test)('a seed plays the same run, whatever its process has played before', async () => {
+test('a seed plays the same run, whatever its process has played before', async () => {
   const [first, second, both] = [
     await runSimulation(file, { seed: 1 }),
     await runSimulation(file, { seed: 2 }),

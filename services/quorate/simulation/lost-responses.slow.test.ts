@@ -3,7 +3,6 @@
 
 import { strict as assert } from 'node:assert'
 import { type ClientOptions, connect, JobClient, LockClient, StoreClient } from '@quorate/client'
-import { takeSample } from '@quorate/test-support/sample'
 import { test } from 'uvu'
 import { playScene, type Scene } from './scene.ts'
 import type { Simulated } from './service.ts'
@@ -127,7 +126,7 @@ async function loseAndReject(scene: Scene, name: string, command: NonNullable<Ca
   )
 }
 
-for (const [client, methods] of takeSample(Object.entries(cases), 1))
+for (const [client, methods] of Object.entries(cases))
   test(`each command of ${client} is in doubt after a lost response and a rejected retry`, () =>
     playScene({}, async (scene) => {
       for (const [method, command] of Object.entries<Case>(methods)) {

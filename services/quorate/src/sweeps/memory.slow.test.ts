@@ -4,7 +4,6 @@ import { combine, Rejection, Table } from '@quorate/core'
 import { jobs } from '@quorate/jobs'
 import { locks } from '@quorate/locks'
 import { store } from '@quorate/store'
-import { takeSample, unlessSample } from '@quorate/test-support/sample'
 import { MachineStage } from '@quorate/testkit'
 import { test } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
@@ -135,7 +134,7 @@ const listTables = ({ state }: Stage) =>
   )
 
 for (const [part, ofPart] of Object.entries(steps))
-  for (const [name, step] of takeSample(Object.entries(ofPart), 1))
+  for (const [name, step] of Object.entries(ofPart))
     test(`${part}: a client's ${name} stop at its default share, which counts what the group counts`, () => {
       const stage = openStage()
       const before = stage.memory.bytes
@@ -151,7 +150,7 @@ for (const [part, ofPart] of Object.entries(steps))
       ok(charged > 0.98 * bytes && charged < excessMax * bytes, `${charged} are charged for ${bytes}`)
     })
 
-unlessSample(test)('the cases fill each table that a client can fill', () => {
+test('the cases fill each table that a client can fill', () => {
   const others = listTables(openStage()).filter(({ name }) => !filledTables.has(name))
   equal(
     others.map(({ name }) => name),

@@ -1,4 +1,4 @@
-// The launcher as a child of this process. privileged.test.ts has what needs root.
+// The launcher as a child of this process. privileged.slow.test.ts has what needs root.
 
 import { fork } from 'node:child_process'
 import { once } from 'node:events'

@@ -1,13 +1,11 @@
 // Tests simulated runs of the protocol.
 
-import { isSample, unlessSample } from '@quorate/test-support/sample'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { playProtocol } from './protocol-run.ts'
 
 /** `npm run simulate` plays more seeds. */
-const allSeeds = process.env['QUORATE_TEST_ALL'] === '1' ? 120 : 30
-const seeds = isSample ? 6 : allSeeds
+const seeds = process.env['QUORATE_TEST_ALL'] === '1' ? 120 : 30
 const steps = 800
 
 test(`${seeds} seeds violate no invariant`, () => {
@@ -21,7 +19,7 @@ test('no invariant is violated if a node that once had a wrong configuration is 
   assert.is(playProtocol({ seed: 8000124 }).violation, undefined)
 })
 
-unlessSample(test)('a seed always gives the same run', () => {
+test('a seed always gives the same run', () => {
   for (let seed = 1; seed <= 3; seed++) {
     const [first, second] = [playProtocol({ seed }), playProtocol({ seed })]
     assert.is(second.digest, first.digest, `Seed ${seed}`)

@@ -1,4 +1,4 @@
-// The protections of a WebSocket. dispatch/guarantees.test.ts has those that all adapters share.
+// The protections of a WebSocket. dispatch/guarantees.slow.test.ts has those that all adapters share.
 
 import { once } from 'node:events'
 import { get } from 'node:http'
@@ -9,7 +9,6 @@ import { defineMachine } from '@quorate/core'
 import { collectGarbage } from '@quorate/test-support/collect-garbage'
 import { countPolls } from '@quorate/test-support/count-polls'
 import { RawSocket } from '@quorate/test-support/raw-socket'
-import { unlessSample } from '@quorate/test-support/sample'
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
@@ -259,7 +258,7 @@ test('health checks and unknown tokens leave the open reads to identities', asyn
   }
 })
 
-unlessSample(test)('a call that waits keeps only its own message in memory, and not its frame', async () => {
+test('a call that waits keeps only its own message in memory, and not its frame', async () => {
   const measureHeap = (): number => {
     collectGarbage()
     return process.memoryUsage().heapUsed
@@ -275,7 +274,7 @@ unlessSample(test)('a call that waits keeps only its own message in memory, and 
   ok(bytesPerCall < 40_000, `${bytesPerCall} bytes`)
 })
 
-unlessSample(test)('a client that reads gets each of many long responses at its first attempt', async () => {
+test('a client that reads gets each of many long responses at its first attempt', async () => {
   using socket = await RawSocket.open(group.url(1))
   const calls = Array.from(
     { length: 2_500 },

@@ -1,7 +1,6 @@
 // The history keeps a limited number of runs, and the end of their output.
 
 import { outputSizeMax } from '@quorate/client/internal/shared'
-import { unlessSample } from '@quorate/test-support/sample'
 import { suite } from 'uvu'
 import { equal, is } from 'uvu/assert'
 import { forgetExcess } from './history.ts'
@@ -92,23 +91,20 @@ test('the output of a run grows, and is deleted with the run', () => {
   equal([jobs.stage.state.outputs.size, jobs.stage.state.outputSize], [0, 0])
 })
 
-unlessSample(test)(
-  'only the end of a long output is kept, and `output.start` says where that end begins',
-  () => {
-    const jobs = running()
-    let all = ''
-    for (let line = 0; line < 2_000; line++) {
-      const text = `${line} ${'x'.repeat(line % 100)}\n`
-      write(jobs, 1, text)
-      all += text
-    }
-    const { start, end } = jobs.get(1).output
-    is(end, all.length)
-    is(end - start, outputSizeMax)
-    is(jobs.output(1), all.slice(start))
-    is(jobs.stage.state.outputSize, outputSizeMax)
-  },
-)
+test('only the end of a long output is kept, and `output.start` says where that end begins', () => {
+  const jobs = running()
+  let all = ''
+  for (let line = 0; line < 2_000; line++) {
+    const text = `${line} ${'x'.repeat(line % 100)}\n`
+    write(jobs, 1, text)
+    all += text
+  }
+  const { start, end } = jobs.get(1).output
+  is(end, all.length)
+  is(end - start, outputSizeMax)
+  is(jobs.output(1), all.slice(start))
+  is(jobs.stage.state.outputSize, outputSizeMax)
+})
 
 test('a short text after a long one drops only as many characters as it adds', () => {
   const jobs = running()
@@ -136,7 +132,7 @@ test('a node that has lost a run cannot write into its output', () => {
   is(jobs.output(1), '')
 })
 
-unlessSample(test)('the output of the oldest runs is dropped when all outputs together are too large', () => {
+test('the output of the oldest runs is dropped when all outputs together are too large', () => {
   const jobs = new Jobs()
   const text = 'x'.repeat(outputSizeMax)
   for (let run = 1; run <= 1_025; run++) {

@@ -6,7 +6,6 @@ import { frameLimits } from '@quorate/client/internal'
 import { Dispatcher, FairScheduler } from '@quorate/server/internal'
 import { type Route, readRoutes, sampleOf } from '@quorate/test-support/openapi'
 import { isOperation, RawSocket } from '@quorate/test-support/raw-socket'
-import { takeSample } from '@quorate/test-support/sample'
 import { ScarceTurns } from '@quorate/test-support/scarce-turns'
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
@@ -98,7 +97,7 @@ test('a full frame of an operation takes turns with the other work of its node',
   // Commands come last, because they change what the reads select.
   routes.sort((a, b) => Number(b.isRead) - Number(a.isRead))
   const faults: string[] = []
-  for (const route of takeSample(routes, 6)) {
+  for (const route of routes) {
     const count = await sendFullFrame(url, route)
     if (count === 0 || (count > 2 && !mayEndTogether(route))) faults.push(`${route.template}: ${count}`)
   }

@@ -4,7 +4,6 @@ import { once } from 'node:events'
 import { request } from 'node:http'
 import { text } from 'node:stream/consumers'
 import { DevGroup } from '@quorate/server'
-import { unlessSample } from '@quorate/test-support/sample'
 import { asJson } from '@quorate/test-support/store-visitor'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
@@ -67,7 +66,7 @@ test('the keys with a prefix are listed in order', async ({ visitor }) => {
   )
 })
 
-unlessSample(test)('a page ends at its limit, or when it is large', async ({ visitor }) => {
+test('a page ends at its limit, or when it is large', async ({ visitor }) => {
   for (let key = 0; key < 10; key++) await visitor.ask(1, `PUT /keys/${key}`, { value: '.'.repeat(120_000) })
   const sizes = []
   for (const input of [{ limit: 3 }, {}, { prefix: '1', limit: 1 }]) {
@@ -81,23 +80,20 @@ unlessSample(test)('a page ends at its limit, or when it is large', async ({ vis
   ])
 })
 
-unlessSample(test)(
-  'HEAD and GET send the same Content-Length, or both send none',
-  async ({ group, visitor }) => {
-    await visitor.ask(1, 'PUT /keys/small', { value: '.' })
-    await visitor.ask(1, 'PUT /keys/large', { value: '.'.repeat(1_500_000) })
-    for (const path of ['/keys/small', '/keys/large', '/watches/admin/status']) {
-      const [head, get] = await Promise.all(
-        ['HEAD', 'GET'].map(async (method) => {
-          const { headers, body } = await fetch(`${group.url(1)}${path}`, { method })
-          await body?.cancel()
-          return headers.get('content-length')
-        }),
-      )
-      is(head, get, path)
-    }
-  },
-)
+test('HEAD and GET send the same Content-Length, or both send none', async ({ group, visitor }) => {
+  await visitor.ask(1, 'PUT /keys/small', { value: '.' })
+  await visitor.ask(1, 'PUT /keys/large', { value: '.'.repeat(1_500_000) })
+  for (const path of ['/keys/small', '/keys/large', '/watches/admin/status']) {
+    const [head, get] = await Promise.all(
+      ['HEAD', 'GET'].map(async (method) => {
+        const { headers, body } = await fetch(`${group.url(1)}${path}`, { method })
+        await body?.cancel()
+        return headers.get('content-length')
+      }),
+    )
+    is(head, get, path)
+  }
+})
 
 test('a put or delete with an old revision is refused with 412 and changes nothing', async ({ visitor }) => {
   const { body } = await visitor.ask(1, 'PUT /keys/a', { value: 'x' })
@@ -109,17 +105,16 @@ test('a put or delete with an old revision is refused with 412 and changes nothi
   is((await visitor.ask(1, 'GET /keys/a')).body.value, 'y')
 })
 
-unlessSample(test)(
-  'If-Match accepts a weak entity tag, because proxies that compress answers make tags weak',
-  async ({ visitor }) => {
-    const { body } = await visitor.ask(1, 'PUT /keys/a', { value: 'x' })
-    const headers = { 'if-match': `W/"${body.revision}"` }
-    is((await visitor.ask(1, 'PUT /keys/a', { value: 'y', headers })).status, 200)
-    is((await visitor.ask(1, 'PUT /keys/a', { value: 'z', headers })).status, 412)
-  },
-)
+test('If-Match accepts a weak entity tag, because proxies that compress answers make tags weak', async ({
+  visitor,
+}) => {
+  const { body } = await visitor.ask(1, 'PUT /keys/a', { value: 'x' })
+  const headers = { 'if-match': `W/"${body.revision}"` }
+  is((await visitor.ask(1, 'PUT /keys/a', { value: 'y', headers })).status, 200)
+  is((await visitor.ask(1, 'PUT /keys/a', { value: 'z', headers })).status, 412)
+})
 
-unlessSample(test)('HEAD is answered like GET, without the body', async ({ group, visitor }) => {
+test('HEAD is answered like GET, without the body', async ({ group, visitor }) => {
   await visitor.ask(1, 'PUT /keys/a', { value: 'x' })
   for (const [path, status] of [
     ['/healthz', 200],
@@ -176,14 +171,14 @@ test('a lease expires unless it is renewed', async ({ visitor }) => {
   is((await visitor.ask(2, 'GET /keys/kept')).status, 200)
 })
 
-unlessSample(test)('a key without a lease cannot be renewed', async ({ visitor }) => {
+test('a key without a lease cannot be renewed', async ({ visitor }) => {
   await visitor.ask(1, 'PUT /keys/a', { value: 'x' })
   const { status, body } = await visitor.ask(1, 'PATCH /keys/a?ttlMs=1000')
   is(status, 409)
   is(body.error?.code, 'no-lease')
 })
 
-unlessSample(test)('an invalid request is refused, and the error says what is wrong', async ({ visitor }) => {
+test('an invalid request is refused, and the error says what is wrong', async ({ visitor }) => {
   const cases: readonly (readonly [number, RegExp, string, object?])[] = [
     [404, /There is no GET \/nothing/, 'GET /nothing'],
     [405, /does not accept POST, only GET/, 'POST /keys/a'],
@@ -214,7 +209,7 @@ unlessSample(test)('an invalid request is refused, and the error says what is wr
   is((await visitor.ask(1, 'GET /keys/a')).status, 404)
 })
 
-unlessSample(test)('all places accept the same keys', async ({ visitor }) => {
+test('all places accept the same keys', async ({ visitor }) => {
   const keys = {
     valid: ['.', '..', '-', 'a//b', '\0', 'é'.repeat(500)],
     invalid: ['', `${'é'.repeat(500)}x`, 'a\ud800'],
@@ -241,7 +236,7 @@ unlessSample(test)('all places accept the same keys', async ({ visitor }) => {
   }
 })
 
-unlessSample(test)('the longest key that is not UTF-8 can be exported and imported', async ({ visitor }) => {
+test('the longest key that is not UTF-8 can be exported and imported', async ({ visitor }) => {
   const putAll = async (content: object): Promise<number> =>
     (await visitor.ask(1, 'POST /commands/store/putAll', asJson({ keys: [content] }))).status
   const contentOf = (bytes: number) => ({
@@ -259,24 +254,21 @@ unlessSample(test)('the longest key that is not UTF-8 can be exported and import
   is(await putAll({ key: listed?.key, keyBase64: listed?.keyBase64, value: '' }), 200)
 })
 
-unlessSample(test)('a list of keys is checked only up to its first invalid one', async ({ visitor }) => {
+test('a list of keys is checked only up to its first invalid one', async ({ visitor }) => {
   const keys = Array.from({ length: 1_000 }, () => 0)
   const { body } = await visitor.ask(1, 'POST /commands/store/putAll', asJson({ keys }))
   match(`${body.error?.message}`, /valid: keys\.0: [^;]*$/)
 })
 
-unlessSample(test)(
-  'a value has up to 1.5 MiB, and appears in base64 unless it is UTF-8',
-  async ({ group, visitor }) => {
-    for (const value of ['', 'é'.repeat(786_432)]) {
-      is((await visitor.ask(1, 'PUT /keys/a', { value })).status < 300, true)
-      is((await visitor.ask(1, 'GET /keys/a')).body.value, value)
-    }
-    is((await fetch(`${group.url(1)}/keys/a`, { method: 'PUT' })).status, 200)
-    await fetch(`${group.url(1)}/keys/a`, { method: 'PUT', body: Buffer.from([0xff]) })
-    match(await (await fetch(`${group.url(1)}/keys/a`)).text(), '"value":"/w==","encoding":"base64"')
-  },
-)
+test('a value has up to 1.5 MiB, and appears in base64 unless it is UTF-8', async ({ group, visitor }) => {
+  for (const value of ['', 'é'.repeat(786_432)]) {
+    is((await visitor.ask(1, 'PUT /keys/a', { value })).status < 300, true)
+    is((await visitor.ask(1, 'GET /keys/a')).body.value, value)
+  }
+  is((await fetch(`${group.url(1)}/keys/a`, { method: 'PUT' })).status, 200)
+  await fetch(`${group.url(1)}/keys/a`, { method: 'PUT', body: Buffer.from([0xff]) })
+  match(await (await fetch(`${group.url(1)}/keys/a`)).text(), '"value":"/w==","encoding":"base64"')
+})
 
 test('a node without a majority returns its last state only on request', async ({ group, visitor }) => {
   await visitor.ask(1, 'PUT /keys/a', { value: 'old' })

@@ -3,16 +3,14 @@
 import { readEtcdProtocol } from '@quorate/store/internal'
 import { test } from 'uvu'
 import { ok } from 'uvu/assert'
-import { isSample } from '../support/sample.ts'
 import { countDifferences, playOurs } from './differences.ts'
 import { readRecording, recorded } from './recording.ts'
 
 test('the store answers random requests as etcd did', async () => {
   const theirs = readRecording()
   ok(theirs.some(({ response }) => JSON.stringify(response['events'] ?? '').includes('DELETE')))
-  const count = isSample ? 150 : recorded.count
-  const ours = await playOurs(readEtcdProtocol(), recorded.seed, count)
-  countDifferences(isSample ? theirs.slice(0, count) : theirs, ours)
+  const ours = await playOurs(readEtcdProtocol(), recorded.seed, recorded.count)
+  countDifferences(theirs, ours)
 })
 
 test.run()

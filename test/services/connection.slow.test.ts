@@ -11,7 +11,6 @@ import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
 import { z } from 'zod'
 import { Relay } from '../support/relay.ts'
-import { unlessSample } from '../support/sample.ts'
 import { waitUntil } from '../support/wait-until.ts'
 
 const machine = defineMachine({
@@ -270,15 +269,12 @@ behindProxy('a client settles on HTTP, even if new calls keep arriving during it
   await Promise.all(calls)
 })
 
-unlessSample(behindProxy)(
-  'a probe without a response is given up, so that it keeps no process alive',
-  async () => {
-    using proxy = await openProxy(null)
-    await using client = connect<typeof service>(proxy.url, { responseTimeoutMs: 1_000, deadlineMs: 1 })
-    is(await client.query.total().catch(({ code }) => code), 'unavailable')
-    await waitUntil(() => proxy.counts.openProbes === 0, 'the probe is given up', 30_000)
-    equal(proxy.counts, { handshakes: 1, openProbes: 0 })
-  },
-)
+behindProxy('a probe without a response is given up, so that it keeps no process alive', async () => {
+  using proxy = await openProxy(null)
+  await using client = connect<typeof service>(proxy.url, { responseTimeoutMs: 1_000, deadlineMs: 1 })
+  is(await client.query.total().catch(({ code }) => code), 'unavailable')
+  await waitUntil(() => proxy.counts.openProbes === 0, 'the probe is given up', 30_000)
+  equal(proxy.counts, { handshakes: 1, openProbes: 0 })
+})
 
 behindProxy.run()

@@ -6,7 +6,6 @@ import { createServer, type RequestListener } from 'node:http'
 import { join } from 'node:path'
 import { DevGroup, type DevOptions } from '@quorate/server'
 import { openOperatorSocket, Tls } from '@quorate/server/internal'
-import { unlessSample } from '@quorate/test-support/sample'
 import { temporaryFolder } from '@quorate/test-support/temporary-folder'
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
@@ -94,7 +93,7 @@ test('`force` continues only if each node that responds says that it has no majo
   }
 })
 
-unlessSample(test)('`force` warns of a missing node that still runs', async () => {
+test('`force` warns of a missing node that still runs', async () => {
   await using nodes = await open({
     optionsOf: (nodeid) => (nodeid === 2 ? { limits: { deadlineMs: 100 } } : {}),
   })
@@ -110,7 +109,7 @@ test('`force` says so if it could ask nobody', async () => {
   match(await force(), /^0: Warning: node 2 could not be asked .*node 3 could not be asked/)
 })
 
-unlessSample(test)("root's `lock run` warns if it cannot use any other node", async () => {
+test("root's `lock run` warns if it cannot use any other node", async () => {
   await using nodes = await open({ tls: new Tls(paths) })
   const lockRun = (...more: string[]) =>
     finish('lock', 'run', 'db', `--url=unix:${socket}`, ...more, '--', 'true')

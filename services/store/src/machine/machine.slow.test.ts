@@ -1,4 +1,4 @@
-// The rules of the machine that model.test.ts does not cover: conditions, leases, quotas, and compaction by age.
+// The rules of the machine that model.slow.test.ts does not cover: conditions, leases, quotas, and compaction by age.
 
 import { Rejection } from '@quorate/core'
 import { MachineStage } from '@quorate/testkit'

@@ -5,7 +5,6 @@ import { connect, type Socket } from 'node:net'
 import { Writable } from 'node:stream'
 import type { IdentityInfo } from '@quorate/client'
 import { countPolls } from '@quorate/test-support/count-polls'
-import { unlessSample } from '@quorate/test-support/sample'
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { pino } from 'pino'
 import { suite } from 'uvu'
@@ -304,28 +303,25 @@ test('a reader cannot fill the log with refused requests', async () => {
   is(logged.filter((line) => JSON.parse(line).audit?.identity === 'noisy').length, rejectionsMax + 1)
 })
 
-unlessSample(test)(
-  'a fencer that fills its part of the audit is rejected, but an operator is not',
-  async () => {
-    await using group = await openCounters({ insecure: false, log })
-    const url = '/commands/admin/reportFenced'
-    for (const [role, isLimited] of [
-      ['fencer', true],
-      ['operator', false],
-    ] as const) {
-      await group.createToken(role, { role, token: tokenOf(role) })
-      logged.length = 0
-      let actions = 0
-      for (let count = 0; count < 2_400; count++) {
-        const request = { method: 'POST', url, headers: by(role), payload: { node: 2, atMs: 1 } } as const
-        if ((await group.node(1).app.inject(request)).statusCode !== 429) actions++
-      }
-      const lines = logged.filter((line) => line.includes('"audit"'))
-      equal([actions < 2_400, lines.join('').length < 1.1 * actionBytesMax], [isLimited, isLimited])
-      is(lines.length, 2 * actions + (isLimited ? rejectionsMax + 1 : 0))
+test('a fencer that fills its part of the audit is rejected, but an operator is not', async () => {
+  await using group = await openCounters({ insecure: false, log })
+  const url = '/commands/admin/reportFenced'
+  for (const [role, isLimited] of [
+    ['fencer', true],
+    ['operator', false],
+  ] as const) {
+    await group.createToken(role, { role, token: tokenOf(role) })
+    logged.length = 0
+    let actions = 0
+    for (let count = 0; count < 2_400; count++) {
+      const request = { method: 'POST', url, headers: by(role), payload: { node: 2, atMs: 1 } } as const
+      if ((await group.node(1).app.inject(request)).statusCode !== 429) actions++
     }
-  },
-)
+    const lines = logged.filter((line) => line.includes('"audit"'))
+    equal([actions < 2_400, lines.join('').length < 1.1 * actionBytesMax], [isLimited, isLimited])
+    is(lines.length, 2 * actions + (isLimited ? rejectionsMax + 1 : 0))
+  }
+})
 
 test('a bug in a route cannot fill the log', async () => {
   await using group = await openCounters({ log })

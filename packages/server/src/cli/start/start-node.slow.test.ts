@@ -7,7 +7,6 @@ import { connect } from '@quorate/client'
 import { defineMachine } from '@quorate/core'
 import { openStorage } from '@quorate/storage'
 import { occupyPort } from '@quorate/test-support/occupy-port'
-import { unlessSample } from '@quorate/test-support/sample'
 import { temporaryFolder } from '@quorate/test-support/temporary-folder'
 import { hangLimitMs } from '@quorate/test-support/wait-until'
 import { pino } from 'pino'
@@ -49,7 +48,7 @@ test('a node keeps its data, can be closed twice, and leaves neither files nor l
   await (await openStorage({ path: storage })).close()
 })
 
-unlessSample(test)('the clients continue while the playground crashes and restarts each node', async () => {
+test('the clients continue while the playground crashes and restarts each node', async () => {
   let printed = ''
   const log = pino({}, { write: (line) => (printed += line) })
   await using node = await startNode(service, { ...options, log })

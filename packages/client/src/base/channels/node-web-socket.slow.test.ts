@@ -3,7 +3,6 @@
 import { EventEmitter, on, once } from 'node:events'
 import { createServer, type IncomingMessage, type Server } from 'node:http'
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { unlessSample } from '@quorate/test-support/sample'
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
@@ -177,45 +176,42 @@ test('an upgrade without the right accept key is rejected', async () => {
 
 // A balancer also responds with 502 if one of its nodes is down. So a single one is no reason for a warning.
 for (const status of [403, 502])
-  unlessSample(test)(
-    `if handshakes have the status ${status}, calls use HTTP, and the client warns once`,
-    async () => {
-      let handshakes = 0
-      const server = createServer(({ headers }, response) => {
-        if (headers.upgrade) handshakes += 1
-        response.writeHead(headers.upgrade ? status : 200, { 'quorate-node': 1 }).end('{"result":1}')
-      })
-      const warnings: string[] = []
-      const nodes = new Nodes([await listen(server)], { warn: (line) => warnings.push(line) })
-      const ask = () => nodes.ask({ method: 'POST', path: '/queries/a', body: '', call: {} })
-      const { now } = performance
-      let minutes = 0
-      const askEachMinute = (isDone: () => boolean) =>
-        waitUntil(
-          async () => {
-            minutes += 1
-            await ask()
-            return isDone()
-          },
-          '',
-          1_000 * 61_000,
-        )
-      performance.now = () => now.call(performance) + minutes * 61_000
-      try {
-        for (const response of await Promise.all([ask(), ask(), ask()])) equal(response.body, { result: 1 })
-        is(warnings.length, status === 502 ? 0 : 1)
-        await askEachMinute(() => warnings.length > 0)
-        handshakes = 0
-        await askEachMinute(() => handshakes >= 10)
-        is(warnings.length, 1)
-        match(`${warnings}`, `status ${status}`)
-      } finally {
-        performance.now = now
-        nodes.close()
-        server.close().closeAllConnections()
-      }
-    },
-  )
+  test(`if handshakes have the status ${status}, calls use HTTP, and the client warns once`, async () => {
+    let handshakes = 0
+    const server = createServer(({ headers }, response) => {
+      if (headers.upgrade) handshakes += 1
+      response.writeHead(headers.upgrade ? status : 200, { 'quorate-node': 1 }).end('{"result":1}')
+    })
+    const warnings: string[] = []
+    const nodes = new Nodes([await listen(server)], { warn: (line) => warnings.push(line) })
+    const ask = () => nodes.ask({ method: 'POST', path: '/queries/a', body: '', call: {} })
+    const { now } = performance
+    let minutes = 0
+    const askEachMinute = (isDone: () => boolean) =>
+      waitUntil(
+        async () => {
+          minutes += 1
+          await ask()
+          return isDone()
+        },
+        '',
+        1_000 * 61_000,
+      )
+    performance.now = () => now.call(performance) + minutes * 61_000
+    try {
+      for (const response of await Promise.all([ask(), ask(), ask()])) equal(response.body, { result: 1 })
+      is(warnings.length, status === 502 ? 0 : 1)
+      await askEachMinute(() => warnings.length > 0)
+      handshakes = 0
+      await askEachMinute(() => handshakes >= 10)
+      is(warnings.length, 1)
+      match(`${warnings}`, `status ${status}`)
+    } finally {
+      performance.now = now
+      nodes.close()
+      server.close().closeAllConnections()
+    }
+  })
 
 for (const trouble of ['stalls', 'resets a connection'])
   test(`if a node ${trouble} during handshakes, the client blames no proxy`, async () => {

@@ -1,6 +1,5 @@
-// Plays a few seeds, and only one in a sample. `npm run simulate:services` plays many.
+// Plays a few seeds. `npm run simulate:services` plays many.
 
-import { isSample, unlessSample } from '@quorate/test-support/sample'
 import { runSimulation } from '@quorate/testkit'
 import { test } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
@@ -8,12 +7,11 @@ import { equal, is, ok } from 'uvu/assert'
 const file = new URL('simulation.ts', import.meta.url)
 
 test('the clients of all services keep their promises under simulated faults', async () => {
-  // Seed 4 plays the locks, and no upgrade.
-  const { events } = await runSimulation(file, isSample ? { seed: 4 } : { seed: 1, seeds: 8 })
-  ok(events['lock held'] && (isSample || events['run succeeded']), `${Object.keys(events)}`)
+  const { events } = await runSimulation(file, { seed: 1, seeds: 8 })
+  ok(events['lock held'] && events['run succeeded'], `${Object.keys(events)}`)
 })
 
-unlessSample(test)('the workloads play each operation, unless operations.ts gives a reason', async () => {
+test('the workloads play each operation, unless operations.ts gives a reason', async () => {
   const { neverRan } = await runSimulation(new URL('complete.test-support.ts', import.meta.url))
   equal(
     neverRan?.filter((name) => name.startsWith('/')),
@@ -22,7 +20,7 @@ unlessSample(test)('the workloads play each operation, unless operations.ts give
 })
 
 // Sessions have random ids, which decide the order of their rows and timers.
-unlessSample(test)('a seed has the same entries and times, alone and after another seed', async () => {
+test('a seed has the same entries and times, alone and after another seed', async () => {
   const replay = new URL('replay.test-support.ts', import.meta.url)
   const { events } = await runSimulation(replay, { seeds: 2 })
   is(Object.keys(events).filter((name) => name.startsWith('digest')).length, 1)

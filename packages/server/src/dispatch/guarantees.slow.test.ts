@@ -3,7 +3,6 @@
 import { randomUUID } from 'node:crypto'
 import { connect } from '@quorate/client'
 import { countPolls } from '@quorate/test-support/count-polls'
-import { takeSample } from '@quorate/test-support/sample'
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import { equal, is, match, not, ok } from 'uvu/assert'
@@ -37,7 +36,7 @@ async function readUntil(
   return read
 }
 
-for (const [title, [first, next]] of takeSample(Object.entries(deployments).reverse(), 1)) {
+for (const [title, [first, next]] of Object.entries(deployments)) {
   const test = suite(title)
   let stage: Awaited<ReturnType<typeof deploy>>
   test.before(async () => {

@@ -6,7 +6,6 @@ import { text as readText } from 'node:stream/consumers'
 import type { RunInfo } from '@quorate/client'
 import { fieldsOf, type Parts, type Route, readRoutes, sampleOf } from '@quorate/test-support/openapi'
 import { isOperation, RawSocket } from '@quorate/test-support/raw-socket'
-import { takeSample } from '@quorate/test-support/sample'
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import { equal, ok } from 'uvu/assert'
@@ -131,9 +130,8 @@ async function plantOwn(): Promise<void> {
 /** Calls `act` for each route. It must leave the foreign state alone, and no answer may contain the secret. */
 async function sweep(act: (route: Route, fault: (problem: string) => void) => Promise<void>): Promise<void> {
   const faults: string[] = []
-  const swept = takeSample(routes, 25)
-  const calls = swept.filter(isOperation).map((route) => ({ ...route, method: webSocketMethod }))
-  for (const route of [...swept, ...calls]) {
+  const calls = routes.filter(isOperation).map((route) => ({ ...route, method: webSocketMethod }))
+  for (const route of [...routes, ...calls]) {
     // The node closes a connection that is idle for long.
     if (route === calls[0]) socket = await RawSocket.open(group.nodes.url(1))
     await plantOwn()

@@ -7,7 +7,6 @@ import { type IncomingMessage, request } from 'node:http'
 import { text } from 'node:stream/consumers'
 import { plainJson, typedJson } from '@quorate/client/internal'
 import { type Route, readRoutes, type Schema } from '@quorate/test-support/openapi'
-import { takeSample, unlessSample } from '@quorate/test-support/sample'
 import { suite } from 'uvu'
 import { is, match, ok } from 'uvu/assert'
 import { token } from '../program.test-support.ts'
@@ -31,7 +30,6 @@ test.before(async () => {
     ({ schema, isBodyText }) => schema.properties?.['body'] && !isBodyText,
   )
   ok(routes.length > 40)
-  routes = takeSample(routes, 6)
 })
 test.after(async () => {
   child.kill()
@@ -111,7 +109,7 @@ test("etcd's gateway rejects such JSON even in a field that it ignores", async (
     await expectRejection({ method: 'POST', template: '/v3/kv/txn' }, `{"other":${body}}`)
 })
 
-unlessSample(test)('the largest valid requests are accepted, also with JSON in their values', async () => {
+test('the largest valid requests are accepted, also with JSON in their values', async () => {
   const put = async (name: string, input: object): Promise<void> =>
     is(
       (await send({ method: 'POST', template: `/commands/store/${name}` }, JSON.stringify(input))).status,

@@ -4,7 +4,6 @@ import { once } from 'node:events'
 import { createServer, request } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { type Parts, type Route, readRoutes, sampleOf } from '@quorate/test-support/openapi'
-import { takeSample } from '@quorate/test-support/sample'
 import { suite } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
 import { send } from './send.test-support.ts'
@@ -105,7 +104,7 @@ test('with one key, a request has one effect and the same answer at two nodes', 
   await using clients = new Clients(stage.url)
   const keyed = routes.filter(acceptsKey)
   ok(keyed.length >= 12)
-  for (const route of takeSample(keyed, 8)) {
+  for (const route of keyed) {
     const parts = { ...(await prepare(route, clients)), headers: { 'idempotency-key': stage.newName() } }
     const before = await countCommands()
     const first = await send(stage.nodes.url(1), route, parts)

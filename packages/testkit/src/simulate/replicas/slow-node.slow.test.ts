@@ -1,6 +1,5 @@
 // One slow node stalls the others for less than 1 % of the time (docs/protocol.md, "Slow members").
 
-import { isSample } from '@quorate/test-support/sample'
 import { test } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
 import { type SlowNodeOptions, SlowNodeRun } from './slow-node.test-support.ts'
@@ -12,13 +11,12 @@ const diskRunMs = isThorough ? tenMinutesMs : 90_000
 const delaysMs: SlowNodeOptions['delayMs'][] = [[1000, 5000]]
 if (isThorough) delaysMs.push([600, 600])
 
-/** Adds a test for each delay. By default, the disk is slow. The sample has only the cases of node 4. */
+/** Adds a test for each delay. By default, the disk is slow. */
 function testSlow(
   name: string,
   options: Partial<SlowNodeOptions> & Pick<SlowNodeOptions, 'slow'>,
   scenario: (run: SlowNodeRun) => void,
 ): void {
-  if (isSample && options.slow !== 4) return
   for (const delayMs of options.delayMs === undefined ? delaysMs : [options.delayMs])
     for (let seed = 1; seed <= (isThorough ? 3 : 1); seed++)
       test(`${name} (node ${options.slow}, ${delayMs.join(' to ')} ms, seed ${seed})`, () =>

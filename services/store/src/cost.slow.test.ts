@@ -1,7 +1,6 @@
 // A short request can concern long values and many rows. The limits count these, and not only the request.
 
 import { type Context, Rejection } from '@quorate/core'
-import { unlessSample } from '@quorate/test-support/sample'
 import { MachineStage } from '@quorate/testkit'
 import { test } from 'uvu'
 import { equal, is, ok, throws } from 'uvu/assert'
@@ -92,25 +91,22 @@ test('a watch finds the previous value of a key only once, however often a trans
   is(lookups, 1)
 })
 
-unlessSample(test)(
-  'the ranges of one request share a limit for the rows that they read, even if they return none',
-  () => {
-    const short = Buffer.from('x')
-    const stage = new Stage(puts(400, short), puts(1_000, short, 'often'))
-    const none = [1, 1] as const
-    const queries: RangeQuery[] = [
-      { range: all, filter: { createRevision: none, modRevision: none } },
-      { range: all, sortBy: 'version', limit: 1 },
-      { range: all, revision: 2, only: 'count' },
-      { range: oneKey('often'), revision: 2 },
-    ]
-    for (const query of queries) {
-      stage.read(128, query)
-      throws(() => stage.read(4_000, query), isTooLarge)
-    }
-    stage.read(4_000, { range: all, limit: 1 })
-  },
-)
+test('the ranges of one request share a limit for the rows that they read, even if they return none', () => {
+  const short = Buffer.from('x')
+  const stage = new Stage(puts(400, short), puts(1_000, short, 'often'))
+  const none = [1, 1] as const
+  const queries: RangeQuery[] = [
+    { range: all, filter: { createRevision: none, modRevision: none } },
+    { range: all, sortBy: 'version', limit: 1 },
+    { range: all, revision: 2, only: 'count' },
+    { range: oneKey('often'), revision: 2 },
+  ]
+  for (const query of queries) {
+    stage.read(128, query)
+    throws(() => stage.read(4_000, query), isTooLarge)
+  }
+  stage.read(4_000, { range: all, limit: 1 })
+})
 
 test('a sort by values counts their bytes', () => {
   const stage = withLongValues()

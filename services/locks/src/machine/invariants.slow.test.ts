@@ -1,7 +1,6 @@
 // Plays random commands and checks the invariants after each. QUORATE_LOCK_RUNS=5000 plays more runs.
 
 import { Rejection } from '@quorate/core'
-import { isSample } from '@quorate/test-support/sample'
 import { Random } from '@quorate/testkit/internal/simulation'
 import { suite } from 'uvu'
 import { equal, ok } from 'uvu/assert'
@@ -11,7 +10,7 @@ import type { Want } from './state.ts'
 
 const test = suite('invariants of locks')
 
-const runs = isSample ? 5 : Number(process.env['QUORATE_LOCK_RUNS'] ?? 30)
+const runs = Number(process.env['QUORATE_LOCK_RUNS'] ?? 30)
 const steps = 120
 const sessions = ['a', 'b', 'c', 'd', 'e']
 const names = ['w', 'x', 'y']

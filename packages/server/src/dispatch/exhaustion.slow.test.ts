@@ -3,7 +3,6 @@
 import { defineMachine } from '@quorate/core'
 import { collectGarbage } from '@quorate/test-support/collect-garbage'
 import { RawSocket } from '@quorate/test-support/raw-socket'
-import { takeSample } from '@quorate/test-support/sample'
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
@@ -129,7 +128,7 @@ for (const adapter of ['http', 'webSocket'] as const) {
   const ask = (token: string, input: object) =>
     adapters[adapter]({ url, path: '/queries/fast', token, input })
 
-  for (const call of takeSample(longCalls, adapter === 'http' ? 0 : 1))
+  for (const call of longCalls)
     test(`${adapter}: users who pad ${call.path} take limited memory, and leave room for others`, async () => {
       const beforeMb = measureHeapMb()
       let rejected = 0

@@ -3,7 +3,6 @@
 
 import { JobClient, StoreClient } from '@quorate/client'
 import type { AnyCommand, Io } from '@quorate/server/internal/command-line'
-import { takeSample } from '@quorate/test-support/sample'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
 import { collect } from '../connection.ts'
@@ -170,7 +169,7 @@ test('each command that asks, replaces, prunes, forces or has a dry run has case
 })
 
 for (const [name, each] of Object.entries(cases))
-  for (const { settings = {}, ...given } of takeSample(each, 1))
+  for (const { settings = {}, ...given } of each)
     test(`${name} ${given.args} as ${given.as ?? 'operator'} ${Object.keys(settings)} fails with ${given.error}`, async () => {
       for (const [setting, value] of Object.entries(settings))
         equal(await run(`config set ${setting} ${value}`), { code: 0, problems: '' })

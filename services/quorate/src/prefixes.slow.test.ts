@@ -1,4 +1,4 @@
-// Permissions in situations that the sweep of all routes (sweeps/permissions.test.ts) does not reach.
+// Permissions in situations that the sweep of all routes (sweeps/permissions.slow.test.ts) does not reach.
 
 import { type HandlerRun, LockClient, type RunInfo } from '@quorate/client'
 import { DevGroup } from '@quorate/server'
