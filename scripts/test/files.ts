@@ -63,22 +63,27 @@ export const needsCorosync = (file: string): boolean =>
 /** A larger batch saves little more, and may leave the other cores idle at the end of a run. */
 const filesPerBatchMax = 24
 
-/** Divides files into batches, each of which shares a process. The files of a batch belong to one package. */
+/**
+ * Divides files into batches, each of which shares a process. The files of a batch load mostly the same code: they belong to
+ * one package, or to one other top-level folder.
+ */
 export function formBatches(files: readonly string[]): string[][] {
   const batches: string[][] = []
-  const lastByPackage = new Map<string, string[]>()
+  const lastByFolder = new Map<string, string[]>()
   for (const file of files) {
-    const key = needsOwnProcess(file) ? file : file.split('/', 2).join('/')
-    let batch = lastByPackage.get(key)
+    const key = needsOwnProcess(file) ? file : file.split('/', file.startsWith('packages/') ? 2 : 1).join('/')
+    let batch = lastByFolder.get(key)
     if (batch === undefined || batch.length === filesPerBatchMax) {
       batch = []
       batches.push(batch)
-      lastByPackage.set(key, batch)
+      lastByFolder.set(key, batch)
     }
     batch.push(file)
   }
-  // Small batches come last, so that all cores finish at about the same time.
-  return batches.sort((a, b) => b.length - a.length)
+  // Small batches come last, so that all cores finish at about the same time. The few files of storage take long.
+  const weigh = (batch: string[]): number =>
+    batch[0]?.startsWith('packages/storage/') ? filesPerBatchMax : batch.length
+  return batches.sort((a, b) => weigh(b) - weigh(a))
 }
 
 /** A file that changes or measures its process says so in a comment. Long tests and checks gain nothing by sharing. */

@@ -7,7 +7,7 @@ import { open } from 'node:fs/promises'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import type { Entry } from '@quorate/core/ports'
-import { isSample } from '@quorate/test-support/sample'
+import { isSample, unlessSample } from '@quorate/test-support/sample'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { openStorage } from './open-storage.ts'
@@ -74,40 +74,43 @@ async function reopened(path: string, expected: readonly unknown[], what: string
   return commit
 }
 
-test('after a kill, openStorage deletes an old snapshot only once its replacement is on disk', async () => {
-  const path = mkdtempSync(join(temporary, 'quorate-storage-loss-'))
-  const folder = join(path, 'storage')
-  const log = entries(4)
-  const snapshot = { index: 2, chain: (log[1] as Entry).chain }
-  const chunk = { offset: 0, bytes: new Uint8Array(100) }
-  try {
-    const first = await openStorage({ path })
-    for (const write of [{ owner, record: record(1), append: log }, { chunk }, { snapshot }])
-      await written(first, write)
-    await first.close()
-    const before = readDisk(folder)
-    const all = await recordDisk(folder, before, [], async (report) => {
-      const storage = await openStorage({ path })
-      await written(storage, { chunk })
-      report(1)
-      await written(storage, { snapshot, record: record(2), forget: 4 })
-      await storage.close()
-    })
-    // The process is killed while it writes the last batch, which is therefore in the page cache only.
-    const reported = all.findIndex(({ kind }) => kind === 'report')
-    const past = all.slice(0, afterWrite(all, reported))
-    const events = await recordDisk(folder, before, past, async () => (await openStorage({ path })).close())
-    for (let length = past.length; length <= events.length; length++)
-      for (const rule of survivalRules.slice(0, 4)) {
-        writeDisk(folder, afterPowerLoss(before, events.slice(0, length), rule))
+unlessSample(test)(
+  'after a kill, openStorage deletes an old snapshot only once its replacement is on disk',
+  async () => {
+    const path = mkdtempSync(join(temporary, 'quorate-storage-loss-'))
+    const folder = join(path, 'storage')
+    const log = entries(4)
+    const snapshot = { index: 2, chain: (log[1] as Entry).chain }
+    const chunk = { offset: 0, bytes: new Uint8Array(100) }
+    try {
+      const first = await openStorage({ path })
+      for (const write of [{ owner, record: record(1), append: log }, { chunk }, { snapshot }])
+        await written(first, write)
+      await first.close()
+      const before = readDisk(folder)
+      const all = await recordDisk(folder, before, [], async (report) => {
         const storage = await openStorage({ path })
-        assert.ok((await storage.load())?.snapshot)
+        await written(storage, { chunk })
+        report(1)
+        await written(storage, { snapshot, record: record(2), forget: 4 })
         await storage.close()
-      }
-  } finally {
-    rmSync(path, { recursive: true })
-  }
-})
+      })
+      // The process is killed while it writes the last batch, which is therefore in the page cache only.
+      const reported = all.findIndex(({ kind }) => kind === 'report')
+      const past = all.slice(0, afterWrite(all, reported))
+      const events = await recordDisk(folder, before, past, async () => (await openStorage({ path })).close())
+      for (let length = past.length; length <= events.length; length++)
+        for (const rule of survivalRules.slice(0, 4)) {
+          writeDisk(folder, afterPowerLoss(before, events.slice(0, length), rule))
+          const storage = await openStorage({ path })
+          assert.ok((await storage.load())?.snapshot)
+          await storage.close()
+        }
+    } finally {
+      rmSync(path, { recursive: true })
+    }
+  },
+)
 
 test('the simulated disk does not confuse an empty file with a file that is created after a kill', async () => {
   const folder = mkdtempSync(join(temporary, 'quorate-storage-loss-'))

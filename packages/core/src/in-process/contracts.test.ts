@@ -1,5 +1,6 @@
 // The in-memory network, disk and vote lock pass the contracts of their ports.
 
+import { takeSample } from '@quorate/test-support/sample'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { storageContract } from '../contracts/storage.ts'
@@ -29,7 +30,7 @@ function cluster(count: number, quorum: 'before' | 'after'): ContractCluster {
   }
 }
 
-for (const quorum of ['before', 'after'] as const) {
+for (const quorum of takeSample(['before', 'after'] as const, 1)) {
   const subject: TransportContractSubject = {
     abilities: ['partition', 'kill', 'restart'],
     open: async (count) => cluster(count, quorum),

@@ -144,7 +144,7 @@ async function sweep(act: (route: Route, fault: (problem: string) => void) => Pr
   for (const { title, text } of responses)
     if (text.includes(secret)) faults.push(`${title} shows ${text.match(`.{0,60}${secret}.{0,20}`)}`)
   equal(faults, [])
-  ok(responses.length > swept.length)
+  ok(responses.length > routes.length)
 }
 
 /** Makes foreign news, and waits until each open stream has sent something after it, at least a heartbeat. */

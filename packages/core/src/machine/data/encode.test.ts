@@ -1,4 +1,5 @@
 import { inspect, isDeepStrictEqual } from 'node:util'
+import { isSample } from '@quorate/test-support/sample'
 import { createDraft, enableMapSet } from 'immer'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -60,7 +61,7 @@ test('the error names the part of a value that cannot be encoded', () => {
 test('damaged bytes cause the error Malformed or decode to another value', () => {
   const choose = choiceFrom(1)
   const originals = short.map(encode)
-  for (let run = 0; run < 100_000; run++) {
+  for (let run = 0; run < (isSample ? 10_000 : 100_000); run++) {
     const bytes = Uint8Array.from(originals[run % originals.length] as Uint8Array)
     for (let count = choose(3); count >= 0; count--) bytes[choose(bytes.length)] = choose(256)
     try {

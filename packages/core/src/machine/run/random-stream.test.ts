@@ -1,3 +1,4 @@
+import { unlessSample } from '@quorate/test-support/sample'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { RandomStream } from './random-stream.ts'
@@ -38,7 +39,7 @@ test('fractions are spread evenly from 0 to 1', () => {
   for (const count of tenths) assert.ok(count > 880 && count < 1120, String(tenths))
 })
 
-test('ids are UUIDs of version 8, and all are different', () => {
+unlessSample(test)('ids are UUIDs of version 8, and all are different', () => {
   const ids = new Set<string>()
   for (let index = 1; index <= 150_000; index++) {
     const random = stream(5, index, index % 7)

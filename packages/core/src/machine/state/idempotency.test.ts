@@ -1,3 +1,4 @@
+import { unlessSample } from '@quorate/test-support/sample'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { Rejection } from '../../errors.ts'
@@ -216,7 +217,7 @@ test('a client id keeps only its last outcome, and its expiry survives a snapsho
   ])
 })
 
-test('the state does not depend on when a replica has taken digests and snapshots', () => {
+unlessSample(test)('the state does not depend on when a replica has taken digests and snapshots', () => {
   const choose = choiceFrom(85)
   const [busy, idle] = [new Group(), new Group()]
   for (let sequence = 1, timeMs = 1000; sequence <= 1000; sequence++, timeMs += choose(2000)) {

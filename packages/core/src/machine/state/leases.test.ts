@@ -1,5 +1,6 @@
 // Timers with a TTL (R11.12).
 
+import { isSample } from '@quorate/test-support/sample'
 import { test } from 'uvu'
 import { equal, is, ok, throws } from 'uvu/assert'
 import { choiceFrom } from '../../seeded-random.test-support.ts'
@@ -192,7 +193,7 @@ testRule(test, 'epochs that commit nothing do not use up a lease', 'views-use-up
 })
 
 test('with random stalls, a lease lasts for its TTL at least, and at most for the stalls longer', () => {
-  for (let seed = 0; seed < 50; seed++) {
+  for (let seed = 0; seed < (isSample ? 10 : 50); seed++) {
     const [choose, group] = [choiceFrom(seed), new Group()]
     const bounds = new Map<string, { min: number; max: number }>()
     for (let step = 0; step < 60; step++) {

@@ -1,3 +1,4 @@
+import { isSample } from '@quorate/test-support/sample'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { Rejection } from '../../errors.ts'
@@ -84,7 +85,7 @@ test('a rollback undoes all changes since an earlier changeCount', () => {
 
 test('after random changes, the due timers are the same as in a plain list', () => {
   const choose = choiceFrom(3)
-  for (let run = 0; run < 300; run++) {
+  for (let run = 0; run < (isSample ? 50 : 300); run++) {
     const timers = new Timers()
     for (let step = 0; step < 60; step++) {
       changeAtRandom(timers, choose)

@@ -1,6 +1,7 @@
 // Tables in snapshots and digests: their bytes, their chunks, and how long old values stay in memory.
 
 import { collectGarbage } from '@quorate/test-support/collect-garbage'
+import { unlessSample } from '@quorate/test-support/sample'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { ChunkDecoder } from '../data/chunk-decoder.ts'
@@ -243,45 +244,48 @@ test('the hash of a table does not depend on the order of writes, nor on whether
   assert.is.not(fingerprint(office), fingerprint(reversed))
 })
 
-test('tables with any difference have different hashes, and equal tables have equal ones', () => {
-  const base = [...Array(300).keys()].map((at): [string, unknown] => [
-    `k${at}`,
-    at % 7 === 0 ? { n: at } : `v${at}`,
-  ])
-  const hash = (table: Table<unknown>): string => {
-    const { low, high } = internalsOf(table).tree.hash
-    return `${low} ${high}`
-  }
-  const table = new Table(base)
-  const known = new Map([[hash(table), 'the table itself']])
-  for (const [at, [key, value]] of base.entries()) {
-    const [other, otherValue] = base[(at + 1) % base.length] as [string, unknown]
-    const differences: readonly (readonly [string, (of: Table<unknown>) => void])[] = [
-      ['without', (of) => void of.delete(key)],
-      [
-        'another value',
-        (of) => void of.set(key, typeof value === 'string' ? `${value.slice(0, -1)}\u0000` : { n: at ^ 1 }),
-      ],
-      ['another type', (of) => void of.set(key, [value])],
-      ['a negative 0', (of) => void of.set(key, -0)],
-      ['a 0', (of) => void of.set(key, 0)],
-      ['undefined', (of) => void of.set(key, undefined)],
-      ['twice', (of) => void of.set(`${key}'`, value)],
-      ['swapped', (of) => void of.set(key, otherValue).set(other, value)],
-      ['moved', (of) => of.delete(key) && of.set(`${key}"`, value)],
-    ]
-    for (const [name, change] of differences) {
-      const changed = new Table([...table])
-      change(changed)
-      const what = `${name} ${key}`
-      assert.not(known.has(hash(changed)), `${what} has the same hash as ${known.get(hash(changed))}`)
-      known.set(hash(changed), what)
-      for (const [back, was] of base) if (changed.get(back) !== was) changed.set(back, was)
-      for (const added of [`${key}'`, `${key}"`]) changed.delete(added)
-      assert.is(hash(changed), hash(table), `${what}, then undone`)
+unlessSample(test)(
+  'tables with any difference have different hashes, and equal tables have equal ones',
+  () => {
+    const base = [...Array(300).keys()].map((at): [string, unknown] => [
+      `k${at}`,
+      at % 7 === 0 ? { n: at } : `v${at}`,
+    ])
+    const hash = (table: Table<unknown>): string => {
+      const { low, high } = internalsOf(table).tree.hash
+      return `${low} ${high}`
     }
-  }
-})
+    const table = new Table(base)
+    const known = new Map([[hash(table), 'the table itself']])
+    for (const [at, [key, value]] of base.entries()) {
+      const [other, otherValue] = base[(at + 1) % base.length] as [string, unknown]
+      const differences: readonly (readonly [string, (of: Table<unknown>) => void])[] = [
+        ['without', (of) => void of.delete(key)],
+        [
+          'another value',
+          (of) => void of.set(key, typeof value === 'string' ? `${value.slice(0, -1)}\u0000` : { n: at ^ 1 }),
+        ],
+        ['another type', (of) => void of.set(key, [value])],
+        ['a negative 0', (of) => void of.set(key, -0)],
+        ['a 0', (of) => void of.set(key, 0)],
+        ['undefined', (of) => void of.set(key, undefined)],
+        ['twice', (of) => void of.set(`${key}'`, value)],
+        ['swapped', (of) => void of.set(key, otherValue).set(other, value)],
+        ['moved', (of) => of.delete(key) && of.set(`${key}"`, value)],
+      ]
+      for (const [name, change] of differences) {
+        const changed = new Table([...table])
+        change(changed)
+        const what = `${name} ${key}`
+        assert.not(known.has(hash(changed)), `${what} has the same hash as ${known.get(hash(changed))}`)
+        known.set(hash(changed), what)
+        for (const [back, was] of base) if (changed.get(back) !== was) changed.set(back, was)
+        for (const added of [`${key}'`, `${key}"`]) changed.delete(added)
+        assert.is(hash(changed), hash(table), `${what}, then undone`)
+      }
+    }
+  },
+)
 
 test('the digest depends on the table that an entry is in', () => {
   const digests = new Set<number>()

@@ -6,6 +6,7 @@
 // entry is `a` or `b`. Each log is tried with all indexes `commit` ≤ `certain` ≤ `possible` (section 7). In the second
 // comparison, the third voter is not a participant, and there may be a learner with any log and commit.
 
+import { unlessSample } from '@quorate/test-support/sample'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { noBallot } from '../../model/ballot.ts'
@@ -191,34 +192,37 @@ test(`chooseLog agrees with its twin for three voters and logs of at most ${all 
   assert.equal(counts, expected)
 })
 
-test('chooseLog agrees with its twin for a voter that is not a participant, and for a learner', () => {
-  const states = [absent, blankVoter, ...remembering(2)]
-  const learners = [
-    null,
-    ...remembering(2).filter(({ certain, possible, commit }) => certain === commit && possible === commit),
-  ]
-  const participants = [participantOf(1), participantOf(2)]
-  let cases = 0
-  for (const a of states) {
-    for (const b of states) {
-      for (const c of [absent, blankVoter]) {
-        if (a.log === null && b.log === null) continue
-        const voters = [a, b, c]
-        const here = voters.flatMap((voter, i) =>
-          voter.isHere ? [promiseOf(i + 1, voter, participants)] : [],
-        )
-        for (const learner of learners) {
-          const all = learner === null ? here : [...here, promiseOf(4, learner, participants, 'learner')]
-          const chosen = describe(chooseLog(set, here, all), words)
-          const expected = twin(voters, [true, true, false], learner)
-          if (chosen !== expected) assert.is(chosen, expected, JSON.stringify([voters, learner]))
-          cases += 1
+unlessSample(test)(
+  'chooseLog agrees with its twin for a voter that is not a participant, and for a learner',
+  () => {
+    const states = [absent, blankVoter, ...remembering(2)]
+    const learners = [
+      null,
+      ...remembering(2).filter(({ certain, possible, commit }) => certain === commit && possible === commit),
+    ]
+    const participants = [participantOf(1), participantOf(2)]
+    let cases = 0
+    for (const a of states) {
+      for (const b of states) {
+        for (const c of [absent, blankVoter]) {
+          if (a.log === null && b.log === null) continue
+          const voters = [a, b, c]
+          const here = voters.flatMap((voter, i) =>
+            voter.isHere ? [promiseOf(i + 1, voter, participants)] : [],
+          )
+          for (const learner of learners) {
+            const all = learner === null ? here : [...here, promiseOf(4, learner, participants, 'learner')]
+            const chosen = describe(chooseLog(set, here, all), words)
+            const expected = twin(voters, [true, true, false], learner)
+            if (chosen !== expected) assert.is(chosen, expected, JSON.stringify([voters, learner]))
+            cases += 1
+          }
         }
       }
     }
-  }
-  assert.ok(cases > 50_000, `${cases} cases`)
-})
+    assert.ok(cases > 50_000, `${cases} cases`)
+  },
+)
 
 test('if every voter is here, chooseLog assumes that a majority still has its store, even if that is wrong', () => {
   const five: VoterSet = { nodeids: [1, 2, 3, 4, 5], policy: 'majority' }

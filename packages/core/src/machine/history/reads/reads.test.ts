@@ -1,6 +1,7 @@
 // Random changes of a state, compared with evaluating each function again, and with listing each selection again.
 
 import { isDeepStrictEqual } from 'node:util'
+import { isSample } from '@quorate/test-support/sample'
 import { test } from 'uvu'
 import { equal, is, ok, throws } from 'uvu/assert'
 import { mix } from '../../../digest.ts'
@@ -186,7 +187,7 @@ const selections: ((state: State) => Iterable<[string, Row]>)[] = [
 ]
 
 test("a selection's changes lead from its earlier rows to its later ones, even if they are interrupted", () => {
-  for (const [seed, keyCount] of [10, 200, 4_000].entries()) {
+  for (const [seed, keyCount] of (isSample ? [10, 200] : [10, 200, 4_000]).entries()) {
     const stage = new Stage(seed, keyCount)
     stage.change(keyCount)
     for (let step = 0; step < 25; step++) {
