@@ -5,6 +5,7 @@ import { defineMachine, Table } from '@quorate/core'
 import { defineService } from '@quorate/server'
 import { z } from 'zod'
 import type { SimulatedCaller } from './options.ts'
+import type { ServiceFault } from './plan.ts'
 import { simulateService } from './simulate-service.ts'
 
 const { BUG: bug, EXPECTED: expected } = process.env
@@ -19,6 +20,8 @@ const first = defineMachine({
   name: 'seats',
   version: 1,
   initial: () => ({ seats: new Table<{ id: number; status: 'held' | 'sold' }>(), sold: 0 }),
+  settings: z.object({ price: z.int().default(10) }),
+  onSettings: () => breakIn('onSettings'),
   inputs: { hold: z.string(), buy: z.string() },
   timers: {
     expire: ({ seats }, seat: string) => seats.delete(seat),
@@ -107,12 +110,17 @@ const createCaller = (token: string): SimulatedCaller<typeof v1> => ({
   },
 })
 
+function chooseFaults(): ServiceFault[] {
+  if (bug?.startsWith('migrate') || bug === 'nothing to upgrade') return ['upgrade']
+  return bug === 'onSettings' ? ['settings'] : ['crash', 'burst']
+}
+
 export default ({ seed }: { readonly seed: number }) =>
   simulateService(bug?.startsWith('migrate') ? (v2 as unknown as typeof v1) : v1, {
     seed,
     durationMs: bug === 'needs a crash' ? 30_000 : 5_000,
     callers: { ann: createCaller('ann'), bob: createCaller('bob') },
-    faults: bug?.startsWith('migrate') || bug === 'nothing to upgrade' ? ['upgrade'] : ['crash', 'burst'],
+    faults: chooseFaults(),
     invariant: ({ seats, sold }) => seats.size < sold && 'a sold seat is free again',
     ...(expected !== undefined && { expectedErrors: [new RegExp(expected)] }),
   })

@@ -1,8 +1,10 @@
 // The faults of a simulated service. Each leaves a majority reachable, and is over when its promise resolves.
 
+import { Rejection, type SettingValue } from '@quorate/core'
 import type { Service } from '@quorate/server'
 import type { Random } from '../../simulate/world/random.ts'
 import type { VirtualProcess } from '../process.ts'
+import { chooseOtherSetting } from './other-settings.ts'
 import type { ServiceFault } from './plan.ts'
 import { RunFailure } from './report.ts'
 import type { ServiceCluster } from './service-cluster.ts'
@@ -128,6 +130,27 @@ export const faults: Readonly<Record<ServiceFault, Fault>> = {
         'the group switches to the new version',
         () => cluster.service(1).replica.version === upgrade.machine.version,
       )
+    },
+  },
+  /** An operator changes one of the machine's settings, and later changes it back. */
+  settings: {
+    target: 'ring',
+    async cause({ cluster, nodeid, random, last }) {
+      const sections = cluster.service(nodeid).replica.settingsSections
+      const section = sections.length === 0 ? undefined : random.pick(sections)
+      const [name, value] = (section && chooseOtherSetting(section, random)) ?? []
+      if (section === undefined || name === undefined || value === undefined) return
+      const before = section.values[name] as SettingValue
+      const set = (to: SettingValue): Promise<unknown> =>
+        cluster
+          .callNode(nodeid, () => section.change({ [name]: to }, {}, {}))
+          .catch((error) => {
+            // `onSettings` may reject a value. If it has a bug, the observer of the log fails the run.
+            if (!(error instanceof Rejection) && error.code !== 'CommandFailed') throw error
+          })
+      await set(value)
+      await last(15_000)
+      await set(before)
     },
   },
   reset: onConnections((socket) => socket.reset()),

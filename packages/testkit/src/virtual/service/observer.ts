@@ -11,6 +11,9 @@ import { fullName, Transcript } from './transcript.ts'
 /** Ends the run from within any of its processes: the event loop stops at the first unhandled error. */
 const fail = (failure: RunFailure): void => void Promise.reject(failure)
 
+/** Returns whether a command is `$settings`, which runs `onSettings`, of the machine or of a part. */
+export const isSettingsCommand = (name: string): boolean => name.endsWith('$settings')
+
 export class Observer {
   readonly transcript: Transcript
   readonly bugs: Bugs
@@ -69,14 +72,18 @@ export class Observer {
       ([kind, all]) => [...all.keys()].map((name) => `${kind} ${name}`),
     )
     return [
-      ...functions.filter((each) => !this.#called.has(each) && !each.includes('$')),
+      ...functions.filter(
+        (each) => !this.#called.has(each) && (!each.includes('$') || isSettingsCommand(each)),
+      ),
       ...faults.map((name) => `fault ${name}`).filter((each) => !(each in this.events)),
     ].sort()
   }
 
   #takeRecord(record: HistoryRecord): void {
     const { kind, outcome } = record
-    this.#called.add(`${kind} ${fullName(record)}`)
+    // No caller counts the successes of this command, so it has only run once a change was accepted.
+    if (!isSettingsCommand(record.name) || outcome.status === 'done')
+      this.#called.add(`${kind} ${fullName(record)}`)
     if (kind === 'command' && outcome.status === 'failed')
       this.bugs.reportCommand(fullName(record), outcome.error)
   }

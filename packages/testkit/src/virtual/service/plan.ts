@@ -19,6 +19,7 @@ export type ServiceFault =
   | 'stall'
   | 'burst'
   | 'upgrade'
+  | 'settings'
   | 'reset'
   | 'silence'
   | 'delay'

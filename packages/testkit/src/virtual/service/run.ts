@@ -7,7 +7,7 @@ import { mixSeeds, Random } from '../../simulate/world/random.ts'
 import type { VirtualProcess } from '../process.ts'
 import { fastForward } from './fast-forward.ts'
 import { faults } from './faults.ts'
-import type { Observer } from './observer.ts'
+import { isSettingsCommand, type Observer } from './observer.ts'
 import type {
   Acting,
   AnyService,
@@ -277,6 +277,8 @@ export class Run<S extends AnyService> implements SimulatedRun {
 
   #isPossible(name: ServiceFault): boolean {
     if (name === 'upgrade') return this.#service.machine.previous !== undefined
+    if (name === 'settings')
+      return [...this.#service.machine.functions.reducers.keys()].some(isSettingsCommand)
     if (name === 'long-client-pause' && !this.isHarsh) return false
     if (name === 'burst') return this.#actors.some(({ caller }) => caller.burst)
     return faults[name].target !== 'client' || this.#actors.length > 0

@@ -34,6 +34,7 @@ for (const place of [
   'reducers',
   'effects',
   'onMembership',
+  'onSettings',
   'queries',
   'authenticate',
   'setup',
@@ -92,7 +93,7 @@ test('an expected error passes, but hides no other', async () => {
 
 test('a correct service passes, although its handler fails, and the result names what never ran', async () => {
   const { neverRan } = await runSimulation(file, { seeds: 4 })
-  equal(neverRan, ['effect unused', 'fault burst', 'timer expire', 'timer unused'])
+  equal(neverRan, ['command $settings', 'effect unused', 'fault burst', 'timer expire', 'timer unused'])
 })
 
 test("with --inspect, a debugger stops in the user's code", async () => {
