@@ -25,7 +25,16 @@ export async function bundleWithFault(entry: string, fault?: string): Promise<st
     throw new Error(
       `There is no seeded fault '${fault}'. Choose one of: ${Object.keys(allFaults).join(', ')}`,
     )
-  const outfile = join(folder, `${fault ?? 'original'}.mjs`)
+  return bundleWithChanges(entry, fault ?? 'original', changes)
+}
+
+/** Like `bundleWithFault`, for a fault that is not in `allFaults`. @param name of the temporary file */
+export async function bundleWithChanges(
+  entry: string,
+  name: string,
+  changes: readonly SourceEdit[],
+): Promise<string> {
+  const outfile = join(folder, `${name}.mjs`)
   const plugin: Plugin = {
     name: 'seeded-fault',
     setup({ onLoad, onResolve, resolve }) {

@@ -95,8 +95,8 @@ test('an invalid value is reported and its key keeps the last valid value, while
   for (const program of [first, second]) {
     equal((await waitForChanges(program, 'service', 2))[1], ['reload', `${key('ratio')}: 0.5 → 0.25`])
     const [problem] = refusalsOf(program)
-    equal([problem?.key, problem?.value], [key('batchMax'), '5000'])
-    match(problem?.reason ?? '', /as number 5000: .*<=1000/)
+    is(problem?.key, key('batchMax'))
+    match(problem?.reason ?? '', /<=1000/)
     equal(await program.call('problems', 'service'), refusalsOf(program))
     is(lastValue<Service>(program, 'service')?.batchMax, 60)
   }
@@ -129,7 +129,7 @@ test('a restart with another corosync.conf causes one change, and later changes 
     `${key('ratio')}: - → 0.25`,
   ]
   equal(linesOf(change).sort(), [...expected, 'reconnect'])
-  is(refusalsOf(second).at(-1)?.value, 'many')
+  match(refusalsOf(second).at(-1)?.reason ?? '', /^expected a/)
   await tool(2, '-s', key('batchMax'), 'u32', '80')
   equal((await waitForChanges(second, 'service', 6))[5], ['set', `${key('batchMax')}: 70 → 80`])
   is(changesOf(first, 'service').length, 2)

@@ -70,8 +70,8 @@ export {
   totem,
 } from './schemas/corosync.ts'
 export type { ConfigSection } from './schemas/sections.ts'
-export type { SettingsWarning } from './settings/group-section.ts'
 export { type SharedSettings, type ShareSettingsOptions, shareSettings } from './settings/share-settings.ts'
+export type { SettingsWarning } from './settings/warnings.ts'
 export {
   type ReplicaTuning,
   type TunableReplica,

@@ -112,9 +112,7 @@ test('a value that is not a number is reported, and the current value stays', as
   const { replica, problems, change } = await open({ 'quorate.counter.limits.open': 20 })
   await change({ 'quorate.counter.limits.open': 'many', 'quorate.counter.timeouts.tickMs': 7 })
   assert.equal(replica.bounds, { limits: { open: 20, room: 100 }, timeouts: { tickMs: 7 } })
-  assert.equal(problems, [
-    { key: 'quorate.counter.limits.open', value: 'many', reason: 'expected a whole number' },
-  ])
+  assert.equal(problems, [{ key: 'quorate.counter.limits.open', reason: 'expected a whole number' }])
 })
 
 test('a limit that the replica refuses is reported once, and other limits are set', async () => {
@@ -123,7 +121,7 @@ test('a limit that the replica refuses is reported once, and other limits are se
     'quorate.counter.limits.open': 20,
   })
   assert.is(replica.bounds.limits['open'], 20)
-  const problem = { key: 'quorate.counter.limits.opne', value: 20, reason: 'there is no limits.opne' }
+  const problem = { key: 'quorate.counter.limits.opne', reason: 'there is no limits.opne' }
   assert.equal(problems, [problem])
   await change({ 'quorate.counter.timeouts.tickMs': 9 })
   assert.is(replica.bounds.timeouts['tickMs'], 9)
@@ -186,7 +184,7 @@ test('without a handler, a refused limit is emitted as a process warning', async
   await tuneReplica(new Replica(), new MemoryMap({ 'quorate.counter.limits.opne': 5 }))
   const { message, code } = await warned
   assert.is(code, 'QUORATE_TUNING_REJECTED')
-  assert.match(message, /quorate\.counter\.limits\.opne is 5: there is no limits\.opne/)
+  assert.match(message, /quorate\.counter\.limits\.opne: there is no limits\.opne/)
 })
 
 test('after close, or once the replica has ended, the map is not followed', async () => {

@@ -126,7 +126,7 @@ class Tuner {
       const reason = this.#tune([setting])
       if (reason === null) continue
       rejected.push(setting)
-      problems.push({ key: this.#prefix + setting[0], value: setting[1], reason })
+      problems.push({ key: this.#prefix + setting[0], reason })
     }
     return rejected.length === 0 || rejected.length === settings.length ? problems : this.#tuneEach(rejected)
   }

@@ -11,6 +11,7 @@ export type { DiskLife } from './simulate/world/disk.ts'
 export { denseFaults } from './simulate/world/fault-plan.ts'
 export { Random } from './simulate/world/random.ts'
 export { VirtualClock } from './virtual/clock.ts'
+export { VirtualProcess } from './virtual/process.ts'
 export {
   ServiceCluster,
   type ServiceClusterOptions,

@@ -1,6 +1,7 @@
 // Live configuration on an in-memory map.
 
 import { setTimeout as sleep } from 'node:timers/promises'
+import { inspect } from 'node:util'
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -66,10 +67,9 @@ test('an invalid value is reported once, and the last valid one stays in use', a
   assert.equal(reported, [['set', 7, 7, ['service.tags.0']]])
   assert.is(problems.length, 1)
   const [[problem]] = problems as [[ConfigProblem]]
-  assert.equal([problem.key, problem.value], ['service.size', 'x'])
-  assert.match(problem.reason, /expected number, received string/)
+  assert.equal(problem, { key: 'service.size', reason: 'expected a number' })
   assert.equal(config.problems, [problem])
-  map.change({ 'service.size': 'y' })
+  map.change({ 'service.size': 5000 })
   await sleep(0)
   assert.is(problems.length, 2)
   map.change({ 'service.size': 9 })
@@ -81,9 +81,7 @@ test('an invalid value is reported once, and the last valid one stays in use', a
 test('a misspelt key is reported with a suggestion, until it is deleted', async () => {
   const { map, config } = await open({ 'service.sise': 9 })
   assert.is(config.value.size, 100)
-  assert.equal(config.problems, [
-    { key: 'service.sise', value: 9, reason: 'there is no such key. Did you mean size?' },
-  ])
+  assert.equal(config.problems, [{ key: 'service.sise', reason: 'there is no such key. Did you mean size?' }])
   map.change({ 'service.sise': undefined, 'service.size': 9 })
   await sleep(0)
   assert.equal([config.value.size, config.problems], [9, []])
@@ -102,10 +100,7 @@ test('without a handler, a problem is emitted as a process warning', async () =>
   await liveConfig({ map: new MemoryMap({ 'service.size': 'x' }), prefix: 'service.', schema })
   const { message, code } = await warned
   assert.is(code, 'QUORATE_CONFIG_INVALID')
-  assert.match(
-    message,
-    /because parts of the configuration are invalid: service\.size is 'x': .*expected number/,
-  )
+  assert.match(message, /because parts of the configuration are invalid: service\.size: expected a number/)
 })
 
 test('if invalid values have no defaults, opening fails with a list of all problems, and the tracking ends', async () => {
@@ -115,10 +110,7 @@ test('if invalid values have no defaults, opening fails with a list of all probl
     (thrown: unknown) => thrown,
   )
   assert.instance(error, ConfigError)
-  assert.match(
-    String(error),
-    /below "service\." is not valid.*service\.a is 'x': .*; service\.b: .*expected string/,
-  )
+  assert.match(String(error), /below "service\." is not valid.*service\.a: .*; service\.b: .*expected string/)
   assert.equal(
     (error as ConfigError).problems.map(({ key }) => key),
     ['service.a', 'service.b'],
@@ -135,6 +127,50 @@ test('opening fails with a TypeError if the schema does not implement Standard S
     assert.match(String(error), /the schema does not implement Standard Schema/)
   }
   assert.is(map.trackings, 0)
+})
+
+test('opening fails with advice if the schema has no JSON Schema', async () => {
+  const { version, vendor, validate } = schema['~standard']
+  const opening = liveConfig({
+    map: new MemoryMap(),
+    prefix: 'a',
+    schema: { '~standard': { version, vendor, validate } },
+  })
+  assert.match(await opening.then(String, String), /^TypeError.*Standard JSON Schema/)
+})
+
+test('no problem and no error contains a value, even if the schema quotes it', async () => {
+  const quoting = z
+    .string()
+    .refine(() => false, { error: ({ input }) => `${JSON.stringify(input)} is wrong` })
+  const throwing = z.string().transform((text) => {
+    throw new Error(`cannot parse ${text}`)
+  })
+  for (const [url, entries] of [
+    [z.url(), { 'a.url': 'postgres//hunter2@db', 'a.pasword': 'hunter2' }],
+    [z.int(), { 'a.url': 'hunter2' }],
+    [quoting, { 'a.url': 'hunter2"' }],
+    [z.object({ password: quoting }), { 'a.url': '{"password": "hunter2"}' }],
+    [z.object({}), { 'a.url': '{"password": hunter2}' }],
+    [throwing, { 'a.url': 'hunter2' }],
+  ] as const) {
+    const options = {
+      map: new MemoryMap(entries),
+      prefix: 'a',
+      schema: z.object({ url, password: z.string() }),
+    }
+    const error = await liveConfig(options).catch((thrown: unknown) => thrown)
+    assert.instance(error, ConfigError)
+    assert.not.match(inspect(error, { depth: null }), 'hunter2')
+  }
+})
+
+test('a key that is only the prefix is a problem', async () => {
+  const { config } = await open({ 'service.': 5 })
+  assert.equal(
+    config.problems.map(({ key }) => key),
+    ['service.'],
+  )
 })
 
 test('the value is frozen', async () => {

@@ -3,8 +3,9 @@ import { isDeepStrictEqual } from 'node:util'
 import { checkSignalOption } from '@quorate/lease/internal'
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import type { ConfigSource, SourceChanges, Tracking } from '../config-map.ts'
-import { ConfigError, type ConfigProblem, describeProblems, reportNew, spellChecker } from './problems.ts'
+import { ConfigError, type ConfigProblem, describeProblems, reportNew } from './problems.ts'
 import { type Accepted, accept, firstReading, type Readings } from './schema.ts'
+import { Shape } from './shape.ts'
 
 export interface LiveConfigOptions<Schema extends StandardSchemaV1> {
   /** A `Cmap`, a `MemoryMap`, or a `StoreClient`. In the store, slashes take the place of dots. */
@@ -14,7 +15,7 @@ export interface LiveConfigOptions<Schema extends StandardSchemaV1> {
    * the store, `''` stands for all keys.
    */
   readonly prefix: string
-  /** Schema of any library that implements Standard Schema. Its defaults apply to missing keys. */
+  /** Schema of any library that implements Standard Schema and Standard JSON Schema. Its defaults apply to missing keys. */
   readonly schema: Schema
   /** Called with new problems. Default: emits a process warning with the code `QUORATE_CONFIG_INVALID`. */
   invalid?(problems: readonly ConfigProblem[]): void
@@ -22,18 +23,16 @@ export interface LiveConfigOptions<Schema extends StandardSchemaV1> {
 
 /**
  * Opens a configuration that follows the map. The keys below the prefix become one object: dots separate its levels.
- * The schema's JSON Schema says which levels are arrays, and which are empty if they have no keys. Without it, a level
- * with the names 0, 1, … is an array, and one without keys is missing.
+ * The schema's JSON Schema says which levels are arrays, and to which type each value is converted: a number, a boolean,
+ * a string, or an array or object from JSON. Durations and sizes may have units, if the key has a name like `ttlMs` or
+ * `bytesMax`.
  *
- * A value that the schema rejects is tried as other types: a number, a boolean or JSON. If the schema rejects all of
- * them, `problems` lists the value. The last valid value stays in use, or the schema's default if there was none.
- * If the configuration is then still invalid, the whole change is ignored.
+ * If a value cannot be converted, or the schema rejects it, `problems` lists its key. The last valid value stays in use, or
+ * the schema's default if there was none. If the configuration is then still invalid, the whole change is ignored.
  *
- * - A value is converted only if the schema's error names its key. For a union of objects, it may name only the object.
- * - A key cannot be both a value and a section. If there are `a` and `a.b`, then `a` is a problem.
+ * - A key that the schema does not declare is a problem, and so is such a field in JSON. `z.looseObject` allows both.
  * - If the schema rejects unknown keys (`z.strictObject`), a misspelt key leaves its whole section unchanged.
- * - If it ignores them (`z.object`), a key that resembles a known one is a problem. This needs a schema that implements
- *   Standard JSON Schema, as zod does from version 4.2 on.
+ * - A key cannot be both a value and a section. If there are `a` and `a.b`, one of them is a problem.
  *
  * ```ts
  * const config = await liveConfig({ map, prefix: 'service', schema: z.object({ batchMax: z.number().default(100) }) })
@@ -42,7 +41,7 @@ export interface LiveConfigOptions<Schema extends StandardSchemaV1> {
  * ```
  *
  * @throws {ConfigError} the schema rejects the configuration and has no default; lists all problems
- * @throws {TypeError} `schema` does not implement Standard Schema
+ * @throws {TypeError} `schema` does not implement Standard Schema, or has no JSON Schema
  */
 export async function liveConfig<Schema extends StandardSchemaV1>(
   options: LiveConfigOptions<Schema>,
@@ -51,7 +50,12 @@ export async function liveConfig<Schema extends StandardSchemaV1>(
   const { map, schema, invalid = warn } = options
   if (typeof schema?.['~standard']?.validate !== 'function')
     throw new TypeError(
-      'liveConfig: the schema does not implement Standard Schema: it has no "~standard". Schemas of zod have it since version 3.24.',
+      'liveConfig: the schema does not implement Standard Schema: it has no "~standard". Use zod 4.2 or later, for example.',
+    )
+  const { problem } = Shape.of(schema)
+  if (problem !== null)
+    throw new TypeError(
+      `liveConfig needs the schema's JSON Schema to convert values, but ${problem}. Use zod 4.2 or later, or wrap the schema, as with valibot's toStandardJsonSchema.`,
     )
   const { separator = '.' } = map
   const prefix =
@@ -103,7 +107,6 @@ export class LiveConfig<T> implements AsyncDisposable {
   readonly prefix: string
   readonly #separator: string
   readonly #schema: StandardSchemaV1<unknown, T>
-  readonly #misspelt: ReturnType<typeof spellChecker>
   readonly #invalid: (problems: readonly ConfigProblem[]) => void
   /** Emits `change`, with `undefined` when the configuration is closed. */
   readonly #changes = new EventEmitter().setMaxListeners(0)
@@ -127,7 +130,6 @@ export class LiveConfig<T> implements AsyncDisposable {
     this.#separator = separator
     this.prefix = prefix
     this.#schema = schema
-    this.#misspelt = spellChecker(schema, separator)
     this.#invalid = invalid
   }
 
@@ -213,9 +215,7 @@ export class LiveConfig<T> implements AsyncDisposable {
   }
 
   #fail({ message }: Error): void {
-    this.#failure = [
-      { key: this.prefix.slice(0, -1), value: undefined, reason: `it is no longer followed: ${message}` },
-    ]
+    this.#failure = [{ key: this.prefix.slice(0, -1), reason: `it is no longer followed: ${message}` }]
     reportNew([], this.#failure, this.#invalid)
   }
 
@@ -234,14 +234,14 @@ export class LiveConfig<T> implements AsyncDisposable {
   #record(differences: SourceChanges['differences']): void {
     for (const { key, value } of differences) {
       const path = key.slice(this.prefix.length)
-      if (path === '') continue
       if (value === undefined) this.#found.delete(path)
       else this.#found.set(path, firstReading(value))
     }
   }
 
   async #evaluate(): Promise<{ accepted: Accepted<T> | null; problems: ConfigProblem[] }> {
-    const found = this.#found
+    const found = new Map(this.#found)
+    const hasNamelessKey = found.delete('')
     const { accepted, rejections } = await accept(
       this.#schema,
       found,
@@ -249,12 +249,11 @@ export class LiveConfig<T> implements AsyncDisposable {
       this.#separator,
     )
     if (accepted !== null) deepFreeze(accepted.value)
-    const reasons = new Map([...rejections, ...this.#misspelt(found.keys())])
-    const problems = [...reasons].map(([path, reason]) => ({
+    const problems = [...rejections].map(([path, reason]) => ({
       key: path === '' ? this.prefix.slice(0, -1) : this.prefix + path,
-      value: found.get(path),
       reason,
     }))
+    if (hasNamelessKey) problems.push({ key: this.prefix, reason: 'the key needs a name after the prefix' })
     return { accepted, problems }
   }
 

@@ -1,5 +1,6 @@
-// Turns flat keys into the nested input of a schema.
+// Turns flat keys into the nested input of a schema, and converts their values.
 
+import { convertValue } from './convert.ts'
 import { isIndex, Shape } from './shape.ts'
 
 /** The values and further sections below one path, by name. */
@@ -10,6 +11,10 @@ class Section extends Map<string, unknown> {
 
 export interface Nested {
   readonly value: unknown
+  /** The converted values, by path. */
+  readonly readings: ReadonlyMap<string, unknown>
+  /** The reasons why other values cannot be converted, by path. */
+  readonly unreadable: ReadonlyMap<string, string>
   /** Returns the path of the key or section from which a part of `value` comes. */
   locate(part: readonly string[]): string
 }
@@ -27,6 +32,8 @@ export function nest(
   { shape = Shape.unknown, separator = '.', missing = [] }: NestOptions = {},
 ): Nested {
   const root = new Section()
+  const converted = new Map<string, unknown>()
+  const unreadable = new Map<string, string>()
   // Sorted, so that the order of properties does not depend on the order of the changes.
   for (const path of [...readings.keys()].sort()) {
     const names = path.split(separator)
@@ -49,7 +56,12 @@ export function nest(
     path: readonly string[],
     entered: readonly string[],
   ): unknown {
-    const own = declared.narrow(section)
+    const own = declared.narrow([...section.keys()], (name, below) => {
+      const value = section.get(name)
+      return value instanceof Section
+        ? !below.isScalar
+        : convertValue(name, below, value).reason === undefined
+    })
     const references = section.size === 0 ? [...entered, ...own.references] : []
     for (const name of own.required) {
       const below = own.at(name)
@@ -59,7 +71,13 @@ export function nest(
     }
     const valueAt = (name: string): unknown => {
       const value = section.get(name)
-      return value instanceof Section ? build(value, own.at(name), [...path, name], references) : value
+      if (value instanceof Section) return build(value, own.at(name), [...path, name], references)
+      const key = [...path, name].join(separator)
+      if (!readings.has(key)) return value
+      const conversion = convertValue(name, own.at(name), value)
+      if (conversion.reason === undefined) converted.set(key, conversion.value)
+      else unreadable.set(key, conversion.reason)
+      return conversion.value
     }
     const names = [...section.keys()]
     const container = own.container ?? (section === root ? 'object' : guessContainer(section))
@@ -72,6 +90,8 @@ export function nest(
 
   return {
     value: root.size === 0 && shape.hasDefault ? undefined : build(root, shape, [], []),
+    readings: converted,
+    unreadable,
     locate: (part) => locate(root, part).join(separator),
   }
 }

@@ -5,8 +5,7 @@ import * as assert from 'uvu/assert'
 import { equal } from 'uvu/assert'
 import { z } from 'zod'
 import { nest } from './nest.ts'
-import { spellChecker } from './problems.ts'
-import { accept, firstReading, levelsOf, otherReadings, type Readings } from './schema.ts'
+import { accept, firstReading, levelsOf, type Readings } from './schema.ts'
 
 const readings = (entries: Record<string, unknown>): Readings => new Map(Object.entries(entries))
 
@@ -58,8 +57,8 @@ test('a number becomes a bigint if the schema expects one', async () => {
 test('at the start, the default replaces a refused value', async () => {
   const { value, refused, reasons } = await read(service, { size: '5000', fast: 'maybe' })
   assert.equal(value, { size: 100, name: 'none', fast: false })
-  assert.equal(refused, ['size', 'fast'])
-  assert.match(String(reasons[0]), /expected number, received string; as number 5000: Too big/)
+  assert.equal(refused, ['fast', 'size'])
+  assert.match(String(reasons), /^expected yes or no,Too big/)
 })
 
 test('at the start, a refused value without a default makes the configuration unusable, and all problems are listed', async () => {
@@ -95,7 +94,7 @@ test('if the schema refuses a new value and also the last good one, the new conf
   const range = z
     .object({ low: z.number(), high: z.number() })
     .refine(({ low, high }) => low <= high, { path: ['high'], error: 'below low' })
-  assert.is((await read(range, { low: 50, high: 60, x: 1 }, { low: 1, high: 9 })).refused.length, 0)
+  assert.is((await read(range, { low: 50, high: 60 }, { low: 1, high: 9 })).refused.length, 0)
   const { value, refused } = await read(range, { low: 50, high: 3 }, { low: 1, high: 9 })
   assert.is(value, null)
   assert.equal(refused, ['high'])
@@ -113,7 +112,7 @@ test('if a section is refused as a whole, its last good values replace all of it
 test('an issue with the whole configuration makes it unusable', async () => {
   const { value, refused, reasons } = await read(z.strictObject({ a: z.number() }), { a: 1, b: 2 }, { a: 1 })
   assert.is(value, null)
-  assert.equal(refused, [''])
+  assert.equal(refused, ['', 'b'])
   assert.match(String(reasons), /Unrecognized key/)
 })
 
@@ -140,36 +139,68 @@ test('an asynchronous schema can convert and refuse values, too', async () => {
   assert.equal((await read(schema, { a: '50' }, { a: 7 })).value, { a: 7 })
 })
 
-const others: readonly [value: unknown, readings: unknown[]][] = [
-  ['5', [5, 5n]],
-  ['1', [1, 1n, true]],
-  ['0', [0, 0n, false]],
-  [' 5 ', [5, 5n]],
-  ['-2.5e3', [-2500]],
-  ['.5', [0.5]],
-  ['+7', [7, 7n]],
-  ['Yes', [true]],
-  ['off', [false]],
-  ['TRUE', [true]],
-  ['no', [false]],
-  ['', []],
-  ['5x', []],
-  ['0x10', []],
-  ['Infinity', []],
-  ['1e999', []],
-  ['9007199254740993', [9007199254740993n]],
-  [1, [1n, true, '1']],
-  [5n, [5, '5']],
-  [2.5, ['2.5']],
-  [new Uint8Array([53]), []],
-  [undefined, []],
-]
+const rejected = Symbol('rejected')
 
-for (const [value, readings] of others) {
-  const shown = typeof value === 'bigint' ? `${value}n` : JSON.stringify(value)
-  test(`otherReadings returns the possible conversions of ${typeof value} ${shown}, in order`, () =>
-    assert.equal(otherReadings(value), readings))
+/** Each case has the name of a key, its schema, and pairs of a value in the map and its result. */
+const conversions: Record<string, readonly [string, z.ZodType, ...(readonly [unknown, unknown])[]]> = {
+  number: [
+    'a',
+    z.number(),
+    [' 5\n', 5],
+    ['-2.5e3', -2500],
+    ['.5', 0.5],
+    ['+7', 7],
+    ['', rejected],
+    ['5x', rejected],
+    ['0x10', rejected],
+    ['Infinity', rejected],
+    ['1e999', rejected],
+    ['9007199254740993', rejected],
+  ],
+  boolean: ['a', z.boolean(), ['Yes', true], ['off', false], ['1', true], [0, false], [2, rejected]],
+  string: [
+    'a',
+    z.string(),
+    ['5\n', '5\n'],
+    [2.5, '2.5'],
+    [Uint8Array.of(53), '5'],
+    [Uint8Array.of(255), rejected],
+  ],
+  'lenient boolean': ['a', z.coerce.boolean(), ['false', false], ['maybe', rejected]],
+  'number with a fallback': ['a', z.number().catch(5), ['10', 10], ['ten', rejected]],
+  enum: ['a', z.enum(['fast', 'safe']), ['safe\n', 'safe'], ['slow', rejected]],
+  'number or a word': [
+    'a',
+    z.union([z.literal('auto'), z.int()]),
+    ['auto\n', 'auto'],
+    ['3', 3],
+    ['3.5', rejected],
+  ],
+  duration: ['ttlMs', z.int(), ['5m', 300_000], ['5', 5], ['2GiB', rejected]],
+  size: ['bytesMax', z.int(), ['2KiB', 2048]],
+  'preprocessed list': [
+    'a',
+    z.preprocess((text) => `${text}`.split(','), z.array(z.string())),
+    ['x,y', ['x', 'y']],
+  ],
 }
+
+for (const [title, [name, field, ...pairs]] of Object.entries(conversions))
+  test(`a value is converted for a ${title}, or else rejected`, async () => {
+    for (const [given, expected] of pairs) {
+      const { value, refused } = await read(z.object({ [name]: field }), { [name]: given })
+      equal(refused.length > 0 ? rejected : value?.[name], expected, `${given}`)
+    }
+  })
+
+test('each variant of a union converts its own values', async () => {
+  const union = z.discriminatedUnion('kind', [
+    z.object({ kind: z.literal(1), value: z.number() }),
+    z.object({ kind: z.literal(2), value: z.string() }),
+  ])
+  equal((await read(union, { kind: '1', value: '5' })).value, { kind: 1, value: 5 })
+  equal((await read(union, { kind: '2', value: '5' })).value, { kind: 2, value: '5' })
+})
 
 test('a bigint becomes a number if it is a safe integer', () => {
   const reading = (value: bigint) => firstReading({ type: 'uint64', value, length: 8 })
@@ -226,33 +257,41 @@ const schema = z
   .object({
     batchMax: z.bigint().default(100n),
     limits: z.union([z.object({ bytesMax: z.number() }), z.object({ entriesMax: z.number() })]).optional(),
-    nodes: z.array(z.object({ address: z.string() })).default([]),
+    nodes: z.array(z.object({ address: z.string().default('') })).default([]),
     labels: z.record(z.string(), z.string()).default({}),
+    isOn: z.coerce.boolean().default(false),
+    extra: z.looseObject({}).optional(),
   })
   .refine(() => true)
 
-const meant = (...paths: string[]) =>
-  [...spellChecker(schema)(paths).values()].map((reason) => /mean (\S+)\?/.exec(reason)?.[1])
+/** Each case has keys, the one that cannot be placed, and its reason. */
+const unplaced: readonly (readonly [Record<string, string>, string, RegExp])[] = [
+  [{ batchMx: '1' }, 'batchMx', /no such key. Did you mean batchMax\?/],
+  [{ 'limit.bytesMax': '1' }, 'limit.bytesMax', /Did you mean limits\?/],
+  [{ 'nodes.3.adress': 'x' }, 'nodes.3.adress', /Did you mean address\?/],
+  [{ 'http.port': '1' }, 'http.port', /no such key$/],
+  [{ nodes: '[{"adress": "x"}]' }, 'nodes', /JSON has the unknown field adress/],
+  [{ 'limits.bytesMax': '1', 'limits.entriesMax': '2' }, 'limits.entriesMax', /no such key/],
+  [{ isOn: 'no', 'isOn.really': 'no' }, 'isOn.really', /below a key that takes a value/],
+  [{ 'labels.__proto__': 'x' }, 'labels.__proto__', /no such key/],
+]
 
-test('a key that is similar to a known one is reported as misspelt, at any level', () => {
-  equal(meant('batchMx', 'limits.entryMax', 'limit.bytesMax', 'nodes.0.adress'), [
-    'batchMax',
-    'limits.entriesMax',
-    'limits.bytesMax',
-    'nodes.0.address',
-  ])
-})
+for (const [keys, key, reason] of unplaced)
+  test(`${key} has no place in the result, and is reported`, async () => {
+    const { value, refused, reasons } = await read(schema, keys)
+    equal([value?.isOn, refused], [false, [key]])
+    assert.match(String(reasons), reason)
+  })
 
-test('known keys, and keys that resemble no known key, are not reported', () => {
-  equal(
-    meant('batchMax', 'limits.bytesMax', 'nodes.1.address', 'labels.label', 'http.port', 'batchMax.x'),
-    [],
-  )
-})
-
-test('no key is reported as misspelt if the schema does not describe its keys', () => {
-  const { version, vendor, validate } = schema['~standard']
-  equal(spellChecker({ '~standard': { version, vendor, validate } })(['batchMx']).size, 0)
+test('declared keys, and any key of a record or a loose object, are not reported', async () => {
+  const keys = {
+    batchMax: '1',
+    'limits.entriesMax': '1',
+    'nodes.1.address': 'x',
+    'labels.a': 'x',
+    'extra.a.b': 'x',
+  }
+  equal((await read(schema, keys)).refused, [])
 })
 
 test.run()

@@ -2,7 +2,8 @@
 
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import type { SourceValue } from '../config-map.ts'
-import { nest } from './nest.ts'
+import { type Nested, nest } from './nest.ts'
+import { hideValues, suggestName } from './problems.ts'
 import { Shape } from './shape.ts'
 
 /** Values by their path below the prefix, such as `limits.batchMax`. */
@@ -23,16 +24,8 @@ export interface Evaluation<T> {
   readonly rejections: Rejections
 }
 
-/** A rejected value: its conversions that were not tried yet, and the schema's reasons so far. */
-interface Rejected {
-  readonly untried: unknown[]
-  readonly reasons: string[]
-}
-
 /**
- * Reads the entries with the schema. The schema first gets each value as it is, so a value that it accepts is never
- * converted. If the schema rejects a value, it gets that value converted to other types, one by one. If it rejects all
- * of these, it gets the last accepted value.
+ * Converts the entries, and reads them with the schema. A value that fails either step is replaced by the last accepted one.
  *
  * @param last entries that were accepted before; `null` the first time
  */
@@ -43,84 +36,93 @@ export async function accept<T>(
   separator = '.',
 ): Promise<Evaluation<T>> {
   const shape = Shape.of(schema)
-  const rejections = new Map<string, string>()
   const readings = new Map(found)
-  // `limits` cannot itself have a value if there is `limits.batchMax`.
-  for (const [path, below] of levelsOf(found.keys(), separator))
-    if (readings.delete(path))
-      rejections.set(path, `it cannot have a value, because it is the section that contains ${below}`)
-  for (const path of [...readings.keys()].filter((each) => shape.isStray(each.split(separator)))) {
-    readings.delete(path)
-    rejections.set(path, 'it lies in a list, whose items must have numbers as names')
-  }
-  const rejected = new Map<string, Rejected>()
+  const rejections = removeMisplaced(readings, shape, separator)
   for (;;) {
     // Only a default or an earlier value may replace an invalid one. An empty section is neither.
     const missing = last === null ? [...rejections.keys()] : []
-    const { value, locate } = nest(readings, { shape, separator, missing })
-    const pathOf = ({ path = [] }: StandardSchemaV1.Issue): string =>
-      locate(path.map((segment) => String(typeof segment === 'object' ? segment.key : segment)))
-    const result = await validate(schema, value)
-    if (result.issues === undefined) return { accepted: { value: result.value, readings }, rejections }
-    // Keep only the first issue of each path. A second call of `convert` for the same value could replace a conversion
-    // before the schema has seen it.
-    const issues = new Map(result.issues.toReversed().map((issue) => [pathOf(issue), issue]))
-    const converted = [...issues].map(([path, issue]) => convert(path, issue, readings, rejected))
-    if (converted.includes(true)) continue
-    // No conversion is left. Fall back to the last accepted values, unless the schema has rejected these, too.
-    const newlyRejected = new Set(result.issues.map(pathOf).filter((path) => !rejections.has(path)))
-    for (const path of newlyRejected) {
-      rejections.set(path, (rejected.get(path) as Rejected).reasons.slice(0, 2).join('; '))
+    const nested = nest(readings, { shape, separator, missing })
+    const result = await validate(schema, nested)
+    const finish = (accepted: Accepted<T> | null): Evaluation<T> => ({
+      accepted,
+      rejections: sortByPath(new Map([...findUnknownKeys(nested, shape, found, separator), ...rejections])),
+    })
+    if (result.issues === undefined) return finish({ value: result.value, readings: nested.readings })
+    // If a path was rejected before, the schema does not accept its last value either.
+    const newlyRejected = [...result.issues].filter(([path]) => !rejections.has(path))
+    for (const [path, reason] of newlyRejected) {
+      rejections.set(path, reason)
       fallBack(readings, path, last, separator)
     }
-    if (newlyRejected.size === 0 || rejections.has('')) return { accepted: null, rejections }
+    if (newlyRejected.length === 0 || rejections.has('')) return finish(null)
   }
 }
 
-/** An error that the schema throws becomes an issue with the whole configuration. */
+/** Removes the keys for which the nested input has no place, and returns the reasons. */
+function removeMisplaced(
+  readings: Map<string, unknown>,
+  shape: Shape,
+  separator: string,
+): Map<string, string> {
+  const rejections = new Map<string, string>()
+  for (const path of [...readings.keys()]) {
+    const reason = shape.explainStray(path.split(separator))
+    if (reason !== undefined && readings.delete(path)) rejections.set(path, reason)
+  }
+  for (const [path, below] of levelsOf(readings.keys(), separator))
+    if (readings.delete(path))
+      rejections.set(path, `it cannot have a value, because it is the section that contains ${below}`)
+  return rejections
+}
+
+/** Returns the schema's result, or the first issue of each path. An error that it throws concerns the whole configuration. */
 async function validate<T>(
   schema: StandardSchemaV1<unknown, T>,
-  value: unknown,
-): Promise<StandardSchemaV1.Result<T>> {
+  { value, locate, unreadable }: Nested,
+): Promise<{ readonly value: T; readonly issues?: undefined } | { readonly issues: Rejections }> {
+  if (unreadable.size > 0) return { issues: unreadable }
+  let result: StandardSchemaV1.Result<T>
   try {
-    return await schema['~standard'].validate(value)
+    result = await schema['~standard'].validate(value)
   } catch (error) {
-    return { issues: [{ message: `the schema threw ${error}` }] }
+    result = { issues: [{ message: `the schema threw ${error}` }] }
   }
+  if (result.issues === undefined) return { value: result.value }
+  const issues = new Map<string, string>()
+  for (const { path = [], message } of result.issues) {
+    const part = path.map((segment) => String(typeof segment === 'object' ? segment.key : segment))
+    const input = part.reduce((parent, name) => Object(parent)[name], value)
+    if (!issues.has(locate(part))) issues.set(locate(part), hideValues(message, input))
+  }
+  return { issues }
 }
 
-/** Replaces the rejected value by its next conversion. Returns false if there is none. */
-function convert(
-  path: string,
-  issue: StandardSchemaV1.Issue,
-  readings: Map<string, unknown>,
-  rejected: Map<string, Rejected>,
-): boolean {
-  const reading = readings.get(path)
-  const { untried, reasons } = rejected.get(path) ?? {
-    untried: [...otherReadings(reading), ...jsonReadings(reading)],
-    reasons: [],
+/** Returns the keys that the schema does not declare, and those whose JSON has such a field. Most schemas drop both silently. */
+function findUnknownKeys(
+  { value, locate, readings }: Nested,
+  shape: Shape,
+  found: Readings,
+  separator: string,
+) {
+  const reasons = new Map<string, string>()
+  for (const { parent, name, known } of shape.findUnknown(value)) {
+    const meant = suggestName(name, known)
+    const hint = meant === undefined ? '' : `. Did you mean ${meant}?`
+    const section = locate([...parent, name])
+    if (parent.length > 0 && readings.has(locate(parent)))
+      reasons.set(section, `its JSON has the unknown field ${name}${hint}`)
+    else
+      for (const path of found.keys())
+        if (isWithin(path, section, separator)) reasons.set(path, `there is no such key${hint}`)
   }
-  rejected.set(path, { untried, reasons })
-  if (reasons.length === 0) reasons.push(issue.message)
-  else if (reasons[0] !== issue.message) reasons.push(`as ${describeReading(reading)}: ${issue.message}`)
-  if (untried.length === 0) return false
-  readings.set(path, untried.shift())
-  return true
+  return reasons
 }
 
-const describeReading = (reading: unknown): string =>
-  typeof reading === 'object' ? 'JSON' : `${typeof reading} ${reading}`
+const sortByPath = (rejections: Rejections): Rejections =>
+  new Map([...rejections].sort(([a], [b]) => (a < b ? -1 : 1)))
 
-/** Returns the array or object that a string holds as JSON, if any. */
-function jsonReadings(value: unknown): unknown[] {
-  if (typeof value !== 'string' || !/^\s*[[{]/.test(value)) return []
-  try {
-    return [JSON.parse(value)]
-  } catch {
-    return [] // The schema's rejection of the string is reported.
-  }
-}
+const isWithin = (path: string, section: string, separator: string): boolean =>
+  section === '' || path === section || path.startsWith(section + separator)
 
 /** Replaces the values at and below `path` by those that were accepted last. */
 function fallBack(
@@ -129,44 +131,14 @@ function fallBack(
   last: Readings | null,
   separator: string,
 ): void {
-  const isConcerned = (other: string): boolean =>
-    path === '' || other === path || other.startsWith(path + separator)
-  for (const other of [...readings.keys()].filter(isConcerned)) readings.delete(other)
-  for (const [other, reading] of last ?? []) if (isConcerned(other)) readings.set(other, reading)
+  for (const other of [...readings.keys()]) if (isWithin(other, path, separator)) readings.delete(other)
+  for (const [other, reading] of last ?? [])
+    if (isWithin(other, path, separator)) readings.set(other, reading)
 }
 
 /** Returns the value. A bigint becomes a number if it is a safe integer. */
 export function firstReading<Entry extends SourceValue>({ value }: Entry): unknown {
-  return typeof value === 'bigint' && isSafe(value) ? Number(value) : value
-}
-
-/** Returns the possible conversions of a value, in this order: a number, a bigint, a boolean and text. */
-export function otherReadings(value: unknown): unknown[] {
-  if (typeof value !== 'string' && typeof value !== 'number' && typeof value !== 'bigint') return []
-  const text = `${value}`.trim().toLowerCase()
-  const readings = [asNumber(text), asBigint(text), booleans.get(text), `${value}`]
-  return readings.filter((reading) => reading !== undefined && reading !== value)
-}
-
-const booleans: ReadonlyMap<string, boolean> = new Map([
-  ...['yes', 'true', 'on', '1'].map((text) => [text, true] as const),
-  ...['no', 'false', 'off', '0'].map((text) => [text, false] as const),
-])
-
-/** Returns `undefined` if the text is not a number, or is a whole number that would lose digits. */
-function asNumber(text: string): number | undefined {
-  const whole = asBigint(text)
-  if (whole !== undefined) return isSafe(whole) ? Number(whole) : undefined
-  const isDecimal = /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/.test(text)
-  return isDecimal && Number.isFinite(Number(text)) ? Number(text) : undefined
-}
-
-function asBigint(text: string): bigint | undefined {
-  return /^[+-]?\d+$/.test(text) ? BigInt(text.replace('+', '')) : undefined
-}
-
-function isSafe(whole: bigint): boolean {
-  return whole >= Number.MIN_SAFE_INTEGER && whole <= Number.MAX_SAFE_INTEGER
+  return typeof value === 'bigint' && Number.isSafeInteger(Number(value)) ? Number(value) : value
 }
 
 /** Returns a map from each level to a path below it. The path `a.b.c` has the levels `a` and `a.b`. */

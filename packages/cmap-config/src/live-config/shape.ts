@@ -1,4 +1,4 @@
-// Reads from a schema's JSON Schema which keys it has, and which of them are objects or arrays.
+// Reads from a schema's JSON Schema which keys it has, and which types their values have.
 
 import type { StandardJSONSchemaV1, StandardSchemaV1 } from '@standard-schema/spec'
 
@@ -12,12 +12,15 @@ interface JsonSchema {
   readonly required?: readonly string[]
   readonly properties?: Readonly<Record<string, JsonSchema>>
   readonly additionalProperties?: JsonSchema | boolean
+  readonly patternProperties?: Readonly<Record<string, JsonSchema>>
   readonly prefixItems?: readonly JsonSchema[]
   readonly items?: JsonSchema | boolean
   readonly minItems?: number
   readonly anyOf?: readonly JsonSchema[]
   readonly oneOf?: readonly JsonSchema[]
   readonly allOf?: readonly JsonSchema[]
+  /** Our own keyword, like the type `bigint`: see `zodOptions`. */
+  readonly preprocessed?: boolean
 }
 
 /** One alternative of a union: the schemas that all apply to its values. */
@@ -25,32 +28,64 @@ type Variant = readonly JsonSchema[]
 
 export const isIndex = (name: string): boolean => /^\d+$/.test(name)
 
-const described = new WeakMap<StandardSchemaV1, JsonSchema>()
+/** A property that its object's schema does not declare. */
+export interface UnknownProperty {
+  readonly parent: readonly string[]
+  readonly name: string
+  /** The properties that the schema does declare there. */
+  readonly known: readonly string[]
+}
+
+const described = new WeakMap<StandardSchemaV1, Shape>()
 
 /** The values that a schema accepts at one path. */
 export class Shape {
   /** The shape of a schema that does not describe itself. */
   static readonly unknown: Shape = new Shape({}, [])
 
+  /** Why the schema has no JSON Schema; `null` if it has one. */
+  readonly problem: string | null
   readonly isNullable: boolean
   readonly #root: JsonSchema
   /** Without `null`, which no key can hold. */
   readonly #variants: readonly Variant[]
 
-  private constructor(root: JsonSchema, variants: readonly Variant[]) {
+  private constructor(root: JsonSchema, variants: readonly Variant[], problem: string | null = null) {
+    this.problem = problem
     this.isNullable = variants.flat().some(({ type }) => type?.includes('null'))
     this.#root = root
     this.#variants = variants.filter((variant) => !variant.some(({ type }) => type === 'null'))
   }
 
   static of(schema: StandardSchemaV1): Shape {
-    const root = described.get(schema) ?? jsonSchemaOf(schema)
-    described.set(schema, root)
-    return new Shape(root, expand(root, root))
+    const shape = described.get(schema) ?? Shape.#describe(schema)
+    described.set(schema, shape)
+    return shape
   }
 
-  get isKnown(): boolean {
-    return this.#variants.length > 0
+  static #describe(schema: StandardSchemaV1): Shape {
+    const { jsonSchema, vendor }: StandardSchemaV1.Props & Partial<StandardJSONSchemaV1.Props> =
+      schema['~standard']
+    if (jsonSchema === undefined) return new Shape({}, [], 'it does not implement Standard JSON Schema')
+    try {
+      const root = jsonSchema.input({
+        target: 'draft-2020-12',
+        ...(vendor === 'zod' && { libraryOptions: zodOptions }),
+      })
+      return new Shape(root, expand(root, root))
+    } catch (error) {
+      return new Shape({}, [], `creating it failed: ${(error as Error).message}`)
+    }
+  }
+
+  /** True if the schema runs its own function on the input, which may then have any type. */
+  get isPreprocessed(): boolean {
+    return this.#variants.flat().some(({ preprocessed }) => preprocessed)
+  }
+
+  /** True if the schema accepts neither objects nor arrays. */
+  get isScalar(): boolean {
+    return !this.isPreprocessed && !this.allows({}) && !this.allows([])
   }
 
   get hasDefault(): boolean {
@@ -91,23 +126,83 @@ export class Shape {
     return new Shape(this.#root, variants)
   }
 
-  /** Returns whether a path leads through an array by a name that is no index. */
-  isStray([name, ...deeper]: readonly string[]): boolean {
-    if (name === undefined) return false
-    return (this.container === 'array' && !isIndex(name)) || this.at(name).isStray(deeper)
+  /** Returns this shape with only the values of one type. */
+  restrictTo(type: string): Shape {
+    const variants = this.#variants.length === 0 ? [[]] : this.#variants
+    return new Shape(
+      this.#root,
+      variants.map((variant) => [...variant, { type }]),
+    )
   }
 
-  /** Keeps the variants that can be a section with these values. In a discriminated union, only one remains. */
-  narrow(values: ReadonlyMap<string, unknown>): Shape {
+  /** Returns whether a value has one of the types, and is one of the enum's values. Other rules are left to the schema. */
+  allows(value: unknown): boolean {
+    const isAllowed = (variant: Variant): boolean => variant.every((schema) => allowsValue(schema, value))
+    return this.#variants.length === 0 || this.#variants.some(isAllowed)
+  }
+
+  /** Returns what `allows` accepts, such as `a number or "auto"`. */
+  describe(): string {
+    const phrases = this.#variants.flatMap((variant) => {
+      const values = variant.flatMap((schema) => listValues(schema) ?? [])
+      if (values.length > 0) return values.map((value) => JSON.stringify(value))
+      return variant.flatMap(({ type = [] }) => type).map((type) => typeNames[type] ?? type)
+    })
+    return [...new Set(phrases)].join(' or ')
+  }
+
+  /** Returns why no value of this shape can have something at this path, if that is so. */
+  explainStray([name, ...deeper]: readonly string[]): string | undefined {
+    if (name === undefined) return undefined
+    if (this.isScalar) return 'it lies below a key that takes a value, and is no section'
+    if (this.container === 'array' && !isIndex(name))
+      return 'it lies in a list, whose items must have numbers as names'
+    return this.at(name).explainStray(deeper)
+  }
+
+  /** Returns the properties in `value`, at any depth, that this shape does not declare. */
+  findUnknown(value: unknown, parent: readonly string[] = []): UnknownProperty[] {
+    if (typeof value !== 'object' || value === null || value instanceof Uint8Array || this.isPreprocessed)
+      return []
+    const children = new Map(Object.entries(value))
+    const own = this.narrow([...children.keys()], (name, below) => below.allows(children.get(name)))
+    return [...children].flatMap(([name, child]) =>
+      own.#declares(name)
+        ? own.at(name).findUnknown(child, [...parent, name])
+        : { parent, name, known: own.names },
+    )
+  }
+
+  /**
+   * Chooses the variant of a union for a section with these names. As in schema libraries, that is the first one that fits
+   * and has its required values. If there is none, it keeps all variants that fit.
+   *
+   * @param fits returns whether the section's value of this name can have this shape
+   */
+  narrow(names: readonly string[], fits: (name: string, below: Shape) => boolean): Shape {
     if (this.#variants.length < 2) return this
-    const fits = (variant: Variant): boolean =>
-      variant.every(allowsSection) &&
-      [...values].every(([name, value]) => {
-        const below = this.#below(variant, name)
-        return below.length === 0 || below.some((all) => all.every((schema) => allowsValue(schema, value)))
-      })
-    const variants = this.#variants.filter(fits)
-    return variants.length === 0 ? this : new Shape(this.#root, variants)
+    const fitting = this.#variants
+      .map((variant) => new Shape(this.#root, [variant]))
+      .filter((shape) => !shape.isScalar && names.every((name) => fits(name, shape.at(name))))
+    const isComplete = (shape: Shape): boolean =>
+      shape.required.every((name) => names.includes(name) || !shape.at(name).isScalar)
+    if (fitting.length === 0) return this
+    return (
+      fitting.find(isComplete) ??
+      new Shape(
+        this.#root,
+        fitting.flatMap((shape) => shape.#variants),
+      )
+    )
+  }
+
+  #declares(name: string): boolean {
+    // Schema libraries skip this name, because it would set the prototype.
+    if (name === '__proto__') return false
+    const isClosed = (variant: Variant): boolean =>
+      variant.some(({ properties }) => properties) &&
+      variant.every((schema) => schemaAt(name, schema) === undefined && schema.additionalProperties !== true)
+    return this.#variants.length === 0 || !this.#variants.every(isClosed)
   }
 
   #below(variant: Variant, name: string): Variant[] {
@@ -116,15 +211,25 @@ export class Shape {
   }
 }
 
-function jsonSchemaOf(schema: StandardSchemaV1): JsonSchema {
-  const standard: StandardSchemaV1.Props & Partial<StandardJSONSchemaV1.Props> = schema['~standard']
-  try {
-    // Without this option, zod cannot describe a schema that contains a bigint.
-    const libraryOptions = { unrepresentable: 'any' }
-    return standard.jsonSchema?.input({ target: 'draft-2020-12', libraryOptions }) ?? {}
-  } catch {
-    return {} // The schema cannot be described. Its shape is guessed, and no key counts as misspelt.
-  }
+interface ZodDefinition {
+  readonly type: string
+  readonly in?: { readonly _zod: { readonly def: ZodDefinition } }
+}
+
+/** Adds what JSON Schema cannot say about zod's schemas: that one takes a bigint, or comes from `z.preprocess`. */
+const zodOptions = {
+  unrepresentable: 'any',
+  override({
+    zodSchema,
+    jsonSchema,
+  }: {
+    zodSchema: NonNullable<ZodDefinition['in']>
+    jsonSchema: object
+  }): void {
+    const { def } = zodSchema._zod
+    if (def.type === 'bigint') Object.assign(jsonSchema, { type: 'bigint' })
+    if (def.in?._zod.def.type === 'transform') Object.assign(jsonSchema, { preprocessed: true })
+  },
 }
 
 /** Resolves references, unions and intersections. */
@@ -149,10 +254,12 @@ function resolve(reference: string, root: JsonSchema): JsonSchema {
 }
 
 function schemaAt(name: string, schema: JsonSchema): JsonSchema | undefined {
-  const { properties = {}, prefixItems = [], items, additionalProperties } = schema
+  const { properties = {}, patternProperties = {}, prefixItems = [], items, additionalProperties } = schema
   if (Object.hasOwn(properties, name)) return properties[name]
   const item = isIndex(name) ? (prefixItems[Number(name)] ?? items) : undefined
-  return [item, additionalProperties].find((each) => typeof each === 'object')
+  const [, matching] =
+    Object.entries(patternProperties).find(([pattern]) => new RegExp(pattern).test(name)) ?? []
+  return [item, matching, additionalProperties].find((each) => typeof each === 'object')
 }
 
 const listRequired = ({ required = [], prefixItems = [], minItems }: JsonSchema): string[] => [
@@ -160,9 +267,30 @@ const listRequired = ({ required = [], prefixItems = [], minItems }: JsonSchema)
   ...Object.keys(prefixItems).slice(0, minItems),
 ]
 
-const allowsSection = ({ type = 'object' }: JsonSchema): boolean =>
-  type.includes('object') || type.includes('array')
+const typeNames: Readonly<Record<string, string>> = {
+  string: 'a string',
+  number: 'a number',
+  integer: 'a whole number',
+  bigint: 'a whole number',
+  boolean: 'yes or no',
+  array: 'a list, as numbered keys or as JSON',
+  object: 'a section, as further keys or as JSON',
+}
+
+const listValues = (schema: JsonSchema): readonly unknown[] | undefined =>
+  'const' in schema ? [schema.const] : schema.enum
 
 function allowsValue(schema: JsonSchema, value: unknown): boolean {
-  return 'const' in schema ? schema.const === value : (schema.enum?.includes(value) ?? true)
+  const types = schema.type === undefined ? null : [schema.type].flat()
+  return (
+    (types?.some((type) => hasType(value, type)) ?? true) && (listValues(schema)?.includes(value) ?? true)
+  )
+}
+
+function hasType(value: unknown, type: string): boolean {
+  if (type === 'integer') return Number.isInteger(value)
+  if (type === 'array') return Array.isArray(value)
+  if (type === 'object')
+    return typeof value === 'object' && !Array.isArray(value) && !(value instanceof Uint8Array)
+  return typeof value === type
 }

@@ -110,7 +110,7 @@ test('with an empty map, there are no nodes, members or settings, and totem fail
   const error = await liveConfig({ map, ...totem }).catch((thrown: unknown) => thrown)
   assert.equal(
     (error as ConfigError).problems.map(({ key }) => key),
-    ['runtime.config.totem.token', 'runtime.config.totem.consensus'],
+    ['runtime.config.totem.consensus', 'runtime.config.totem.token'],
   )
 })
 
@@ -144,7 +144,7 @@ test('a value in the place of a section is reported', async () => {
     await liveConfig({ map: new MemoryMap({ [key]: 5 }), ...nodeList, invalid })
     assert.equal(
       problems.map((problem) => [problem.key, problem.reason]),
-      [[key, 'expected a section']],
+      [[key, 'expected a section, as further keys or as JSON']],
     )
   }
 })

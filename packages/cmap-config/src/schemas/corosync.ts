@@ -6,9 +6,10 @@ import {
   type Fields,
   numbered,
   optional,
-  type Read,
+  type Reader,
   section,
   text,
+  transform,
   whole,
   yesOrNo,
 } from './sections.ts'
@@ -78,7 +79,7 @@ const readLink = section<Omit<TotemLink, 'link'>>({
   pingTimeoutMs: ['knet_ping_timeout', optional(whole)],
 })
 
-const readLinks = numbered<TotemLink>((link) => (value, place) => ({ link, ...readLink(value, place) }))
+const readLinks = transform(numbered(readLink), (links) => links.map(([link, keys]) => ({ link, ...keys })))
 
 /** The settings in force. Corosync derives some of them from `token`, so one change can affect several. */
 export const totem: ConfigSection<Totem> = configSection(
@@ -122,31 +123,26 @@ export interface NodeList {
   readonly local: ConfiguredNode | undefined
 }
 
-const readKeys = section<Omit<ConfiguredNode, 'addresses'>>({
-  nodeid: ['nodeid', whole],
-  name: ['name', optional(text)],
-  votes: ['quorum_votes', (value = 1, place) => whole(value, place)],
-})
-
-const readNodes = numbered((position) => (value, place) => ({
-  position,
-  node: { ...readKeys(value, place), addresses: configuredAddresses(value) },
-}))
-
-const readPositions = section({
-  nodes: ['node', readNodes],
-  own: ['local_node_pos', optional(whole)],
-})
+const readNode: Reader<ConfiguredNode> = transform(
+  section({
+    nodeid: ['nodeid', whole],
+    name: ['name', optional(text)],
+    votes: ['quorum_votes', optional(whole)],
+  }),
+  ({ votes = 1, ...keys }, given) => ({ ...keys, votes, addresses: configuredAddresses(given) }),
+)
 
 /** The section `nodelist`. */
-export const nodeList: ConfigSection<NodeList> = configSection('nodelist', (value, place) => {
-  // For a wrong value, `readPositions` records an issue and returns `undefined` in its place.
-  const { nodes = [], own = -1 } = readPositions(value, place) ?? {}
-  return {
-    nodes: nodes.map(({ node }) => node),
-    local: nodes.find(({ position }) => position === own)?.node,
-  }
-})
+export const nodeList: ConfigSection<NodeList> = configSection(
+  'nodelist',
+  transform(
+    section({ nodes: ['node', numbered(readNode)], own: ['local_node_pos', optional(whole)] }),
+    ({ nodes, own }) => ({
+      nodes: nodes.map(([, node]) => node),
+      local: nodes.find(([position]) => position === own)?.[1],
+    }),
+  ),
+)
 
 /** Settings of votequorum(5). If one is `undefined`, its default applies. */
 export interface QuorumSettings {
@@ -196,10 +192,9 @@ export interface RuntimeMember {
 }
 
 /** Reads text such as `r(0) ip(10.0.0.1) r(1) ip(10.1.0.1)`. */
-const memberAddresses: Read<LinkAddresses> = (value, place) => {
-  const links = (text(value, place) ?? '').matchAll(/r\((\d+)\) ip\(([^)]*)\)/g)
-  return Object.fromEntries([...links].map(([, link, ip]) => [link, ip]))
-}
+const memberAddresses: Reader<LinkAddresses> = transform(text, (line) =>
+  Object.fromEntries([...line.matchAll(/r\((\d+)\) ip\(([^)]*)\)/g)].map(([, link, ip]) => [link, ip])),
+)
 
 const readMember = section({
   status: ['status', optional(text)],
@@ -208,17 +203,15 @@ const readMember = section({
   configVersion: ['config_version', optional(whole)],
 })
 
-const readAll = numbered((nodeid) => (value, place) => ({ nodeid, ...readMember(value, place) }))
-
 /** The section `runtime.members`, sorted by node id. */
 export const runtimeMembers: ConfigSection<readonly RuntimeMember[]> = configSection(
   'runtime.members',
-  (value, place) => {
-    // If the value is not a section, `readAll` records an issue and returns `undefined`.
-    const all: ReturnType<typeof readAll> | undefined = readAll(value, place)
-    // Leaves out nodes with missing keys, since Corosync writes the keys one by one.
-    return (all ?? []).filter((each): each is RuntimeMember => !Object.values(each).includes(undefined))
-  },
+  transform(numbered(readMember), (all) =>
+    all
+      .map(([nodeid, keys]) => ({ nodeid, ...keys }))
+      // Leaves out nodes with missing keys, since Corosync writes the keys one by one.
+      .filter((each): each is RuntimeMember => !Object.values(each).includes(undefined)),
+  ),
 )
 
 /** Addresses by the number of the link, from 0 on. */

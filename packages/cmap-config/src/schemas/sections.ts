@@ -1,7 +1,7 @@
-// Building blocks of the ready-made schemas: functions that read one value each. They replace a schema library, which
-// would be larger than the rest of this package.
+// Building blocks of the ready-made schemas. They replace a schema library, which would be larger than the rest of this
+// package.
 
-import type { StandardSchemaV1 } from '@standard-schema/spec'
+import type { StandardJSONSchemaV1, StandardSchemaV1 } from '@standard-schema/spec'
 
 /** Path of a value, and the issues found so far. */
 interface Place {
@@ -9,40 +9,71 @@ interface Place {
   readonly issues: StandardSchemaV1.Issue[]
 }
 
-/** Reads a value, or records an issue. If there is an issue, the result is not used. */
-export type Read<T> = (value: unknown, place: Place) => T
-
-/** The fields of a section. Each has a key in CMAP and a function that reads its value. */
-export type Fields<T> = { readonly [Name in keyof T]: readonly [key: string, read: Read<T[Name]>] }
-
-export const whole: Read<number> = (value, place) =>
-  Number.isSafeInteger(value) && (value as number) >= 0 ? (value as number) : fail(place, 'a whole number')
-
-export const text: Read<string> = (value, place) => (typeof value === 'string' ? value : fail(place, 'text'))
-
-export const yesOrNo: Read<boolean> = (value, place) =>
-  typeof value === 'boolean' ? value : fail(place, 'yes or no')
-
-export function optional<T>(read: Read<T>): Read<T | undefined> {
-  return (value, place) => (value === undefined ? undefined : read(value, place))
+export interface Reader<T> {
+  /** JSON Schema of the input. `liveConfig` converts each value to this type before `read` gets it. */
+  readonly input: Record<string, unknown>
+  /** Reads a value, or records an issue. If there is an issue, the result is not used. */
+  read(value: unknown, place: Place): T
 }
 
-/** Reads a section with these fields, and ignores its other keys. */
-export function section<T>(fields: Fields<T>): Read<T> {
-  const all = Object.entries<readonly [string, Read<unknown>]>(fields)
-  return level((inner) => Object.fromEntries(all.map(([name, [key, read]]) => [name, inner(key, read)])) as T)
+/** The fields of a section. Each has a key in CMAP and the reader of its value. */
+export type Fields<T> = { readonly [Name in keyof T]: readonly [key: string, reader: Reader<T[Name]>] }
+
+function scalar<T>(type: string, expected: string, isValid: (value: unknown) => boolean): Reader<T> {
+  return { input: { type }, read: (value, place) => (isValid(value) ? (value as T) : fail(place, expected)) }
 }
 
-/** Reads a section that can have any keys. `read` reads the value of each key. */
-export function named<T>(read: Read<T>): Read<Readonly<Record<string, T>>> {
-  return level((inner, keys) => Object.fromEntries(keys.map((key) => [key, inner(key, read)])))
+export const whole: Reader<number> = scalar(
+  'integer',
+  'a whole number',
+  (value) => Number.isSafeInteger(value) && (value as number) >= 0,
+)
+
+export const text: Reader<string> = scalar('string', 'a string', (value) => typeof value === 'string')
+
+export const yesOrNo: Reader<boolean> = scalar('boolean', 'yes or no', (value) => typeof value === 'boolean')
+
+export function optional<T>({ input, read }: Reader<T>): Reader<T | undefined> {
+  return { input, read: (value, place) => (value === undefined ? undefined : read(value, place)) }
+}
+
+/** Changes the result of a reader, unless it has recorded an issue. `change` also gets the input. */
+export function transform<T, U>(
+  { input, read }: Reader<T>,
+  change: (result: T, given: unknown) => U,
+): Reader<U> {
+  return {
+    input,
+    read(value, place) {
+      const issueCount = place.issues.length
+      const result = read(value, place)
+      return place.issues.length === issueCount ? change(result, value) : (undefined as never)
+    },
+  }
+}
+
+/** Reads a section with these fields. It allows other keys, because the section belongs to Corosync or to a whole service. */
+export function section<T>(fields: Fields<T>): Reader<T> {
+  const all = Object.entries<readonly [string, Reader<unknown>]>(fields)
+  const properties = Object.fromEntries(all.map(([, [key, { input }]]) => [key, input]))
+  return level(
+    { properties, additionalProperties: {} },
+    (inner) => Object.fromEntries(all.map(([name, [key, reader]]) => [name, inner(key, reader)])) as T,
+  )
+}
+
+/** Reads a section that can have any keys. `reader` reads the value of each key. */
+export function named<T>(reader: Reader<T>): Reader<Readonly<Record<string, T>>> {
+  return level({ additionalProperties: reader.input }, (inner, keys) =>
+    Object.fromEntries(keys.map((key) => [key, inner(key, reader)])),
+  )
 }
 
 /** Reads a section whose names are numbers, in ascending order. The numbers may have gaps. */
-export function numbered<T>(read: (number: number) => Read<T>): Read<readonly T[]> {
+export function numbered<T>(reader: Reader<T>): Reader<readonly (readonly [number: number, value: T])[]> {
   // JavaScript objects keep numeric names in ascending order.
-  return level((inner, keys) =>
-    keys.filter((key) => /^\d+$/.test(key)).map((key) => inner(key, read(Number(key)))),
+  return level({ additionalProperties: reader.input }, (inner, keys) =>
+    keys.filter((key) => /^\d+$/.test(key)).map((key) => [Number(key), inner(key, reader)] as const),
   )
 }
 
@@ -51,13 +82,20 @@ export function numbered<T>(read: (number: number) => Read<T>): Read<readonly T[
  * an empty one.
  */
 function level<T>(
-  readAll: (inner: <U>(key: string, read: Read<U>) => U, keys: readonly string[]) => T,
-): Read<T> {
-  return (value = {}, place) => {
-    if (typeof value !== 'object' || value === null) return fail(place, 'a section')
-    const { path, issues } = place
-    const values: Readonly<Record<string, unknown>> = { ...value }
-    return readAll((key, read) => read(values[key], { path: [...path, key], issues }), Object.keys(values))
+  input: object,
+  readAll: (inner: <U>(key: string, reader: Reader<U>) => U, keys: readonly string[]) => T,
+): Reader<T> {
+  return {
+    input: { type: 'object', ...input },
+    read(value = {}, place) {
+      if (typeof value !== 'object' || value === null) return fail(place, 'a section')
+      const { path, issues } = place
+      const values: Readonly<Record<string, unknown>> = { ...value }
+      return readAll(
+        (key, { read }) => read(values[key], { path: [...path, key], issues }),
+        Object.keys(values),
+      )
+    },
   }
 }
 
@@ -66,13 +104,15 @@ function fail({ path, issues }: Place, expected: string): never {
   return undefined as never
 }
 
-export function schemaOf<T>(read: Read<T>): StandardSchemaV1<unknown, T> {
-  const validate = (input: unknown): StandardSchemaV1.Result<T> => {
+export function schemaOf<T>({ input, read }: Reader<T>): StandardSchemaV1<unknown, T> {
+  const validate = (value: unknown): StandardSchemaV1.Result<T> => {
     const place: Place = { path: [], issues: [] }
-    const value = read(input, place)
-    return place.issues.length > 0 ? { issues: place.issues } : { value }
+    const result = read(value, place)
+    return place.issues.length > 0 ? { issues: place.issues } : { value: result }
   }
-  return { '~standard': { version: 1, vendor: 'quorate', validate } }
+  const jsonSchema: StandardJSONSchemaV1.Converter = { input: () => input, output: () => ({}) }
+  const standard = { version: 1 as const, vendor: 'quorate', validate, jsonSchema }
+  return { '~standard': standard }
 }
 
 /**
@@ -88,6 +128,6 @@ export interface ConfigSection<T> {
   readonly schema: StandardSchemaV1<unknown, T>
 }
 
-export function configSection<T>(prefix: string, read: Read<T>): ConfigSection<T> {
-  return { prefix, schema: schemaOf(read) }
+export function configSection<T>(prefix: string, reader: Reader<T>): ConfigSection<T> {
+  return { prefix, schema: schemaOf(reader) }
 }

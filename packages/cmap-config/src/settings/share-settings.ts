@@ -1,9 +1,10 @@
-import type { Machine, Replica, SettingValue } from '@quorate/core'
+import type { Machine, Replica } from '@quorate/core'
 import { isKey, keyRule } from '../cmap/values.ts'
 import type { WritableMap } from '../config-map.ts'
-import { type ConfigProblem, describeProblems, reportNew } from '../live-config/problems.ts'
-import { GroupSection, type SettingsWarning } from './group-section.ts'
+import { type ConfigProblem, reportNew } from '../live-config/problems.ts'
+import { GroupSection } from './group-section.ts'
 import { LocalMap } from './local-map.ts'
+import { type SettingsWarning, warnings } from './warnings.ts'
 
 export interface ShareSettingsOptions {
   /** Prefix of the keys. Default: `quorate.GROUP`. Required if the group's name cannot be part of a key. */
@@ -20,9 +21,6 @@ export interface SharedSettings extends AsyncDisposable {
   close(): Promise<void>
 }
 
-/** How long one read or command may wait for the group before it is repeated, in milliseconds. */
-const attemptMs = 10_000
-
 /**
  * Connects the `settings` of a replica's machine to this node's map. A change of `quorate.GROUP.NAME` on any node becomes
  * one command, so all replicas switch at the same log entry. Each node then writes the value into its own map. The parts of
@@ -34,7 +32,8 @@ const attemptMs = 10_000
  * // corosync-cmapctl -s quorate.sum.step u32 1000
  * ```
  *
- * The call does not wait for a majority. So the first commands of a new group can still see the defaults.
+ * The call does not wait for the group, so the first commands of a new group can still see the defaults. On a learner, it
+ * has no effect.
  *
  * @throws {TypeError} the machine declares no settings, or an argument is wrong
  * @throws {RangeError} the prefix cannot be part of a key
@@ -55,25 +54,23 @@ export async function shareSettings<M extends Machine>(
   const map = await LocalMap.open(source, fullPrefix)
   // An error of the application's function must not interrupt the exchange.
   const warn = (each: SettingsWarning): void => queueMicrotask(() => warning(each))
-  const host = { replica: replica as Replica, map, deadlineMs: () => attemptMs, warn }
+  const host = { replica: replica as Replica, map, warn }
   const sections = replica.settingsSections.map((section) => new GroupSection(host, section))
   let misspelt: readonly ConfigProblem[] = []
   const checkSpelling = (): void => {
     const before = misspelt
     misspelt = sections.flatMap((section) => section.misspelt)
     reportNew(before, misspelt, (problems) => {
-      for (const problem of problems) warn(describeMisspelt(problem, fullPrefix))
+      for (const { key, reason } of problems) warn(warnings.rejected(key.slice(fullPrefix.length), reason))
     })
   }
-  map.follow([...sections, { keys: [], started: checkSpelling, changed: checkSpelling }])
+  map.follow([...sections, { keys: [], changed: checkSpelling }])
   const close = async (): Promise<void> => {
     for (const each of [...sections, map]) each.close()
   }
   return {
     get problems() {
-      return sections.flatMap(({ problems }) =>
-        problems.map(({ key, value, reason }) => ({ key, value, reason })),
-      )
+      return sections.flatMap(({ problems }) => problems)
     },
     close,
     [Symbol.asyncDispose]: close,
@@ -94,13 +91,6 @@ function checkKeys({ settingsSections }: Pick<Replica, 'settingsSections'>, pref
       `shareSettings: "${wrong}" cannot be a key. A key has ${keyRule}. Choose another prefix: { prefix: 'quorate.NAME' }.`,
     )
 }
-
-const describeMisspelt = (problem: ConfigProblem, prefix: string): SettingsWarning => ({
-  kind: 'rejected',
-  name: problem.key.slice(prefix.length),
-  value: problem.value as SettingValue,
-  message: describeProblems([problem]),
-})
 
 function warnProcess({ kind, message }: SettingsWarning): void {
   process.emitWarning(message, { code: `QUORATE_SETTING_${kind.toUpperCase().replace('-', '_')}` })

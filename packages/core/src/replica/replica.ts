@@ -16,6 +16,7 @@ import {
 import { upgradeHoldKey } from '../machine/state/metadata.ts'
 import type { ReadonlyTable, TableChange } from '../machine/tables/table.ts'
 import type { ReplicaBounds } from '../model/limits-and-timeouts.ts'
+import type { Clock } from '../ports/clock.ts'
 import type { Stored } from '../ports/storage.ts'
 import { notAFunction } from './calls/call-errors.ts'
 import {
@@ -534,6 +535,11 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
    */
   ready(call: CallOptions = {}): Promise<void> {
     return this.#runtime.ready(call)
+  }
+
+  /** The option `clock`, or the host's clock. Code that uses it for its own timers also works on virtual time. */
+  get clock(): Clock {
+    return this.#runtime.options.clock
   }
 
   /** The limits and timeouts in force. */

@@ -361,6 +361,6 @@ function openMap({ map, group, prefix = `quorate.${group}.`, limits = {} }: Node
 
 /** A new group chooses its voters before it has settings. `Settings` reports a value that is not valid. */
 function readVotersMax(map: LocalMap): number {
-  const { value } = readValue(voterSettings.shape.max, map.get(`${map.prefix}voters.max`) ?? '')
+  const { value } = readValue('max', voterSettings.shape.max, map.get(`${map.prefix}voters.max`) ?? '')
   return voterSettings.shape.max.parse(value)
 }

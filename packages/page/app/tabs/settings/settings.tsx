@@ -205,6 +205,11 @@ function Editor({ setting, onClose }: { readonly setting: Setting; onClose(): vo
           {setting.default !== null && `Default: ${setting.default}. `}
           {describeScope(setting)} Key in Corosync: <code>{setting.key}</code>
         </p>
+        {setting.source === 'file' && (
+          <p class="hint">
+            This value came from corosync.conf. Change it there, too, or the next reload undoes your change.
+          </p>
+        )}
         <Problem error={error} />
         <footer>
           {(setting.source !== 'default' || setting.rejection !== null) && (

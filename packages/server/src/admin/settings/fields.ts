@@ -1,7 +1,7 @@
 // The settings of one node that a schema describes, and how their values are read from a map or from the shell.
 
 import type { Setting, SettingValue } from '@quorate/client'
-import { otherReadings, parseUnit } from '@quorate/cmap-config/internal'
+import { convertValue, Shape } from '@quorate/cmap-config/internal'
 import { z } from 'zod'
 
 /** A value for each setting of a schema. */
@@ -49,29 +49,18 @@ export function listFields(prefix: string, schema: z.ZodObject): Map<string, Fie
   return new Map(fields)
 }
 
-export const isNumber = (field: Field | undefined): boolean =>
-  field?.type === 'integer' || field?.type === 'number'
-
 /** A value that a schema accepts, or the reason why it does not. */
 export type Reading =
   | { readonly value: SettingValue; readonly reason?: undefined }
   | { readonly value?: undefined; readonly reason: string }
 
-/** Reads a value by the rules of `liveConfig`: text may stand for a number or a boolean. */
-export function readValue(schema: z.core.$ZodType, given: SettingValue): Reading {
-  const issues: z.core.$ZodIssue[] = []
-  for (const each of [given, ...otherReadings(given)]) {
-    const { data, error } = z.safeParse(schema, each)
-    if (error === undefined) return { value: data as SettingValue }
-    issues.push(...error.issues)
-  }
-  // The issue of a reading with the right type is the most helpful one.
-  return { reason: (issues.find(({ code }) => code !== 'invalid_type') ?? issues[0])?.message ?? '' }
+/** Converts a value as `liveConfig` does for a key of this name, and validates it. */
+export function readValue(name: string, schema: z.core.$ZodType, given: SettingValue): Reading {
+  const { value, reason } = convertValue(name, Shape.of(schema), given)
+  if (reason !== undefined) return { reason }
+  const { data, error } = z.safeParse(schema, value)
+  return error === undefined ? { value: data as SettingValue } : { reason: error.issues[0]?.message ?? '' }
 }
-
-/** Like `readValue`, but a duration or size may have a unit. */
-export const readSetting = (name: string, field: Field, given: SettingValue): Reading =>
-  readValue(field.schema, (isNumber(field) ? parseUnit(name, given) : undefined) ?? given)
 
 /** Returns the reason why a schema rejects values that are valid one by one; `null` if it accepts them. */
 export const findConflict = (schema: z.ZodObject, values: object): string | null =>

@@ -5,7 +5,7 @@ import type { Setting, SettingValue } from '@quorate/client'
 import type { ConfigProblem } from '@quorate/cmap-config'
 import type { z } from 'zod'
 import { RequestError } from '../../errors.ts'
-import { type Field, listFields, readSetting, type Values } from './fields.ts'
+import { type Field, listFields, readValue, type Values } from './fields.ts'
 import { recordChange, rejectValue, type Section, type SettingsHost } from './section.ts'
 
 /** The code that follows the map, and applies its values. */
@@ -70,7 +70,8 @@ export class NodeSection implements Section {
       throw new RequestError(400, 'bad-request', `Replace the end of ${name} by ${rule}`)
     }
     const field = this.#fields.get(property) as Field
-    const { value, reason = null } = given === undefined ? {} : readSetting(property, field, given)
+    const { value, reason = null } =
+      given === undefined ? {} : readValue(entry ?? property, field.schema, given)
     const rejection = reason ?? (entry === undefined ? this.#values.findConflict(property, value) : null)
     if (rejection !== null) throw rejectValue(name, given, rejection)
     await map.write(map.prefix + name, value)

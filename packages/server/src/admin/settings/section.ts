@@ -1,8 +1,9 @@
 // The parts that the settings of one node and those of the group have in common.
 
+import { inspect } from 'node:util'
 import type { Setting, SettingValue } from '@quorate/client'
 import type { ConfigProblem } from '@quorate/cmap-config'
-import { describeRejection, formatValue, type LocalMap } from '@quorate/cmap-config/internal'
+import type { LocalMap } from '@quorate/cmap-config/internal'
 import type { Replica } from '@quorate/core'
 import { RequestError } from '../../errors.ts'
 import type { Log } from '../../overload/log-limits.ts'
@@ -37,8 +38,13 @@ export interface Section {
   close(): unknown
 }
 
-export const rejectValue = (name: string, value: SettingValue | undefined, reason: string): RequestError =>
-  new RequestError(400, 'bad-request', describeRejection(name, value, reason))
+export const formatValue = (value: unknown): string => inspect(value, { maxStringLength: 100 })
+
+/** Returns the response to an operator's request. @param value `undefined` stands for the default */
+export function rejectValue(name: string, value: SettingValue | undefined, reason: string): RequestError {
+  const change = value === undefined ? 'return to its default' : `be ${formatValue(value)}`
+  return new RequestError(400, 'bad-request', `${name} cannot ${change}: ${reason}`)
+}
 
 export function recordChange(
   host: SettingsHost,

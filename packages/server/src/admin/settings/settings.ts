@@ -3,7 +3,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Setting, SettingValue } from '@quorate/client'
 import { type ConfigProblem, type LiveConfig, liveConfig, tuneReplica } from '@quorate/cmap-config'
-import { describeProblems, formatValue, type GroupSection } from '@quorate/cmap-config/internal'
+import { describeProblems, type GroupSection } from '@quorate/cmap-config/internal'
 import { QuorateError } from '@quorate/core'
 import leven from 'leven'
 import type { z } from 'zod'
@@ -11,12 +11,11 @@ import { RequestError } from '../../errors.ts'
 import { cliName } from '../../service/cli-name.ts'
 import type { FoundProblem } from '../../service/reports.ts'
 import type { SettingsOwner } from '../../service/service-node.ts'
-import { findConflict, isNumber, listFields } from './fields.ts'
+import { findConflict, listFields } from './fields.ts'
 import { NodeSection } from './node-section.ts'
 import { boundKinds, describeBounds, onlySettings } from './replica.ts'
-import type { Section, SettingsHost } from './section.ts'
+import { formatValue, type Section, type SettingsHost } from './section.ts'
 import { keepInMetadata, SharedSection } from './shared-section.ts'
-import { withUnits } from './units.ts'
 
 /** Each `prefix` starts the names of the settings, as in `locks.`. It is empty, or ends with a dot. */
 export class Settings {
@@ -40,9 +39,11 @@ export class Settings {
 
   /** Keys of this node's map whose values are not used, with the reasons. */
   get #problems(): ConfigProblem[] {
-    return this.#sections.flatMap((section) =>
+    const all = this.#sections.flatMap((section) =>
       section.problems.filter((problem) => !this.#belongsToOther(problem, section)),
     )
+    // Each section whose prefix covers an unknown key reports it.
+    return all.filter(({ key }, place) => all.findIndex((other) => other.key === key) === place)
   }
 
   /** Returns the rejected values as items for the list of problems. */
@@ -71,10 +72,10 @@ export class Settings {
   ): Promise<LiveConfig<z.output<Schema>>> {
     const { map } = this.#host
     // This explains a faulty schema better than `liveConfig` would.
-    const fields = listFields(prefix, schema)
+    listFields(prefix, schema)
     const invalid = (): void => this.#recordRejections()
     const config = await liveConfig({
-      map: withUnits(map.source, (key) => isNumber(fields.get(key.slice(map.prefix.length + prefix.length)))),
+      map: map.source,
       prefix: map.prefix + prefix,
       schema: schema as z.ZodObject,
       invalid,
@@ -95,7 +96,7 @@ export class Settings {
     const { replica, map } = this.#host
     const opened = replica.bounds
     const warning = (): void => this.#recordRejections()
-    const tuning = await tuneReplica(onlySettings(replica), withUnits(map.source), {
+    const tuning = await tuneReplica(onlySettings(replica), map.source, {
       prefix: map.prefix,
       warning,
     })
@@ -135,7 +136,7 @@ export class Settings {
   start(): void {
     this.#hasStarted = true
     const check = (): void => this.#recordRejections()
-    this.#host.map.follow([...this.#groupSections, { keys: [], started: check, changed: check }])
+    this.#host.map.follow([...this.#groupSections, { keys: [], changed: check }])
   }
 
   /** Returns all settings as far as this node knows them, sorted by name. */
@@ -200,10 +201,13 @@ export class Settings {
     throw new RequestError(404, 'not-found', `There is no setting ${formatValue(name)}. ${hint}`)
   }
 
-  /** Sections can have the same prefix. A key of one of them can then look misspelt to the other. */
+  /** Sections can have the same prefix. A key of one of them is then unknown to the other. */
   #belongsToOther({ key }: ConfigProblem, section: Section): boolean {
     const name = key.slice(this.#host.map.prefix.length)
-    return this.#sections.some((other) => other !== section && other.find(name) !== undefined)
+    // A section of the group also owns the keys of the other versions in this build.
+    const owns = (other: Section): boolean =>
+      other instanceof SharedSection ? other.group.keys.includes(key) : other.find(name) !== undefined
+    return this.#sections.some((other) => other !== section && owns(other))
   }
 
   /** Records the problems that are new. A section of the group records the rejections of its keys. */
@@ -213,7 +217,10 @@ export class Settings {
     const before = this.#recorded
     this.#recorded = this.#problems.filter(({ key }) => !groupKeys.includes(key))
     for (const problem of this.#recorded) {
-      if (before.some((other) => isDeepStrictEqual(other, problem))) continue
+      // The sections learn of a deletion one after the other, and each may give another reason until then.
+      const isDeleted = this.#host.map.get(problem.key) === undefined
+      if (before.some((other) => (isDeleted ? other.key === problem.key : isDeepStrictEqual(other, problem))))
+        continue
       const message = `A value in this node's map is rejected: ${describeProblems([problem])}`
       this.#host.record('warn', message, { key: problem.key })
     }

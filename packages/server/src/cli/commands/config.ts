@@ -65,7 +65,7 @@ export function configCommands(cli: Command, shell: Shell): void {
     .addHelpText('after', notes)
     .action((name, value, { json }, self) =>
       shell.withNodes(self, async (nodes) => {
-        const setting = await changeSetting(nodes, name, value)
+        const setting = await changeSetting(nodes, name, value, shell)
         await shell.out(json ? JSON.stringify(setting) : describeChange(setting))
       }),
     )
@@ -78,7 +78,7 @@ export function configCommands(cli: Command, shell: Shell): void {
     .addHelpText('after', notes)
     .action((name, { json }, self) =>
       shell.withNodes(self, async (nodes) => {
-        const setting = await changeSetting(nodes, name, undefined)
+        const setting = await changeSetting(nodes, name, undefined, shell)
         await shell.out(json ? JSON.stringify(setting) : describeChange(setting))
       }),
     )
@@ -100,13 +100,28 @@ async function getSetting(nodes: Nodes, name: string, stale = false): Promise<Se
 }
 
 /** A change of one node's setting never fails over to another node. */
-async function changeSetting(nodes: Nodes, name: string, value: string | undefined): Promise<Setting> {
-  const { node } = await getSetting(nodes, name, true)
+async function changeSetting(
+  nodes: Nodes,
+  name: string,
+  value: string | undefined,
+  { problem }: Shell,
+): Promise<Setting> {
+  const { node, source, key } = await getSetting(nodes, name, true)
   if (node !== null && nodes.all.length > 1)
     throw new UsageError(`${name} is a setting of one node. Choose that node with a single --url.`)
   const { submit } = connectAdmin(nodes)
   const target = { name, node: node ?? undefined }
-  return value === undefined ? submit.unsetSetting(target) : submit.setSetting({ ...target, value })
+  const changed = await (value === undefined
+    ? submit.unsetSetting(target)
+    : submit.setSetting({ ...target, value }))
+  // Rule 3 of docs/configuration.md
+  if (source === 'file')
+    problem(
+      plain(
+        `The previous value came from corosync.conf. Edit or delete ${key} there on all hosts, or the next reload undoes this change. Adding or removing a host also causes a reload.`,
+      ),
+    )
+  return changed
 }
 
 function formatSettings(settings: readonly Setting[]): string {

@@ -15,6 +15,8 @@ export type SettingValues = Readonly<Record<string, SettingValue>>
 export interface SettingField {
   readonly type: 'integer' | 'number' | 'boolean' | 'string'
   readonly default: SettingValue
+  /** The values of an enum; empty for other settings. */
+  readonly choices: readonly SettingValue[]
   /** Empty if the schema has none. */
   readonly description: string
   /** True if the JSON Schema has `advanced: true`, which zod's `.meta()` can add. */
@@ -198,19 +200,25 @@ function listFields(schema: Schema): Map<string, SettingField> {
   return new Map(
     names.map((name) => {
       const initial = defaults.values[name]
-      const { type, description = '', advanced } = properties[name] ?? {}
+      const { type, description = '', advanced, enum: choices = [] } = properties[name] ?? {}
       if (!/^[A-Za-z]\w*$/.test(name))
         badOption(`settings.${name} needs a name of letters, digits and underscores, with a letter in front`)
       if (initial === undefined) needsDefault(name)
       if (!isValue(initial))
         badOption(`settings.${name} must be a number, a boolean or a string (got ${inspect(initial)})`)
       const exactType = (type === 'integer' ? type : typeof initial) as SettingField['type']
-      return [name, { type: exactType, default: initial, description, isAdvanced: advanced === true }]
+      return [
+        name,
+        { type: exactType, default: initial, choices, description, isAdvanced: advanced === true },
+      ]
     }),
   )
 }
 
-type Properties = Record<string, { type?: unknown; description?: string; advanced?: unknown }>
+type Properties = Record<
+  string,
+  { type?: unknown; description?: string; advanced?: unknown; enum?: SettingValue[] }
+>
 
 /** A library without JSON Schema works, too: the defaults then tell the names and types. */
 function describeProperties(schema: Schema): Properties {
