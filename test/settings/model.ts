@@ -66,9 +66,11 @@ export class Model {
   }
 
   #justify({ name, value, node }: Change): void {
-    // Rule 2: unless it is fresh, an offer expires when anything but its own map changes the setting.
-    const isOvertaken = ({ afterCount }: Offer): boolean =>
-      this.#changes.slice(afterCount).some((later) => later.name === name && later.node !== node)
+    // Rule 2: unless it is fresh, an offer must not replace a later change, except for one that came from the same map.
+    const isOvertaken = ({ afterCount }: Offer): boolean => {
+      const replaced = this.#changes.slice(afterCount).findLast((later) => later.name === name)
+      return replaced !== undefined && replaced.node !== node
+    }
     const offer = [...this.#offers].find(
       (each) =>
         each.node === node &&

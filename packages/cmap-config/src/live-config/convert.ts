@@ -16,11 +16,33 @@ export type Conversion =
  *
  * @param name the last part of the key. It says whether a number is a duration, as `ttlMs` does, or a size, as `bytesMax` does
  */
-export function convertValue(name: string, shape: Shape, given: unknown): Conversion {
-  if (shape.allows(given)) return { value: given }
-  const value = listReadings(name, given).find((reading) => shape.allows(reading))
-  if (value !== undefined) return { value }
-  return shape.isPreprocessed ? { value: given } : { reason: `expected ${shape.describe()}` }
+export function convertValue(name: string, shape: Shape, given: unknown, depth = 0): Conversion {
+  if (shape.isPreprocessed || given === null) return { value: given }
+  // In a union of a number and a URL, '10' is the number, although the URL is a string, too.
+  const isFinal = shape.allows(given) && !(typeof given === 'string' && shape.hasFormat)
+  const value = isFinal ? given : listReadings(name, given).find((reading) => shape.allows(reading))
+  if (value === undefined) return { reason: `expected ${shape.describe()}` }
+  return typeof value === 'object' && !(value instanceof Uint8Array)
+    ? convertFields(shape, value as object, depth)
+    : { value }
+}
+
+/** Deeper JSON could exhaust the stack. */
+const depthMax = 32
+
+/** Converts the fields or items of parsed JSON, so that they mean the same as separate keys. */
+function convertFields(shape: Shape, container: object, depth: number): Conversion {
+  if (depth === depthMax) return { reason: `its JSON has more than ${depthMax} levels` }
+  const fields = new Map(Object.entries(container))
+  const convert = (name: string, below: Shape): Conversion =>
+    convertValue(name, below, fields.get(name), depth + 1)
+  const own = shape.narrow([...fields.keys()], (name, below) => convert(name, below).reason === undefined)
+  for (const name of fields.keys()) {
+    const { value, reason } = convert(name, own.at(name))
+    if (reason !== undefined) return { reason: own.names.includes(name) ? `${name}: ${reason}` : reason }
+    fields.set(name, value)
+  }
+  return { value: Array.isArray(container) ? [...fields.values()] : Object.fromEntries(fields) }
 }
 
 function listReadings(name: string, given: unknown): unknown[] {
@@ -32,9 +54,9 @@ function listReadings(name: string, given: unknown): unknown[] {
     toNumber(word) ?? parseUnit(name, word),
     toBigint(word),
     booleans.get(word.toLowerCase()),
+    parseContainer(word),
     text,
     word,
-    parseContainer(word),
   ]
   return readings.filter((reading) => reading !== undefined)
 }

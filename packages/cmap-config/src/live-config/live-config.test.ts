@@ -152,6 +152,10 @@ test('no problem and no error contains a value, even if the schema quotes it', a
     [quoting, { 'a.url': 'hunter2"' }],
     [z.object({ password: quoting }), { 'a.url': '{"password": "hunter2"}' }],
     [z.object({}), { 'a.url': '{"password": hunter2}' }],
+    [
+      z.string().transform((text) => JSON.parse(text)),
+      { 'a.url': '{"user":"bob","password":hunter2,"host":"db.example"}' },
+    ],
     [throwing, { 'a.url': 'hunter2' }],
   ] as const) {
     const options = {

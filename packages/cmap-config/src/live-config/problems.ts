@@ -20,8 +20,9 @@ const secretLengthMin = 4
 /** Removes the strings in `input` from a message, because some schemas quote their input. */
 export function hideValues(message: string, input: unknown): string {
   if (typeof input === 'object' && input !== null) return Object.values(input).reduce(hideValues, message)
-  if (typeof input !== 'string' || input.length < secretLengthMin) return message
-  return message.replaceAll(input, '…').replaceAll(JSON.stringify(input).slice(1, -1), '…')
+  const text = typeof input === 'string' ? input.trim() : ''
+  if (text.length < secretLengthMin) return message
+  return message.replaceAll(text, '…').replaceAll(JSON.stringify(text).slice(1, -1), '…')
 }
 
 /** Calls `report` with the problems in `now` that are not in `before`, if there are any. */

@@ -130,7 +130,7 @@ test('a schema that throws refuses the whole configuration', async () => {
   })
   const { value, reasons } = await read(schema, {}, {})
   assert.is(value, null)
-  assert.match(String(reasons), /the schema threw Error: a bug/)
+  assert.match(String(reasons), /the schema threw Error$/)
 })
 
 test('an asynchronous schema can convert and refuse values, too', async () => {
@@ -176,6 +176,25 @@ const conversions: Record<string, readonly [string, z.ZodType, ...(readonly [unk
     ['3', 3],
     ['3.5', rejected],
   ],
+  'boolean or an address': [
+    'a',
+    z.union([z.ipv4(), z.boolean()]),
+    ['false', false],
+    ['10.0.0.1', '10.0.0.1'],
+  ],
+  'preprocessed boolean': ['a', z.preprocess((text) => text === 'true', z.boolean()), ['true', true]],
+  'section in JSON': [
+    'a',
+    z.object({ b: z.coerce.boolean() }),
+    ['{"b": "false"}', { b: false }],
+    ['{"b": "maybe"}', rejected],
+  ],
+  'list of anything': [
+    'a',
+    z.array(z.unknown()),
+    ['[null]', [null]],
+    [`${'['.repeat(7_000)}${']'.repeat(7_000)}`, rejected],
+  ],
   duration: ['ttlMs', z.int(), ['5m', 300_000], ['5', 5], ['2GiB', rejected]],
   size: ['bytesMax', z.int(), ['2KiB', 2048]],
   'preprocessed list': [
@@ -192,6 +211,14 @@ for (const [title, [name, field, ...pairs]] of Object.entries(conversions))
       equal(refused.length > 0 ? rejected : value?.[name], expected, `${given}`)
     }
   })
+
+test('a union takes the variant to which the keys belong', async () => {
+  const x = z.object({ x: z.int() })
+  const sections = z.union([z.object({ s: x }), z.object({ t: x })])
+  equal((await read(sections, { 't.x': '5' })).value, { t: { x: 5 } })
+  const strict = z.union([x.strict(), x.extend({ y: z.int() }).strict()])
+  equal((await read(strict, { x: '1', y: '2' })).value, { x: 1, y: 2 })
+})
 
 test('each variant of a union converts its own values', async () => {
   const union = z.discriminatedUnion('kind', [

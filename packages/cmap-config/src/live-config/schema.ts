@@ -85,7 +85,8 @@ async function validate<T>(
   try {
     result = await schema['~standard'].validate(value)
   } catch (error) {
-    result = { issues: [{ message: `the schema threw ${error}` }] }
+    // The message may quote any part of a value, as that of `JSON.parse` does.
+    result = { issues: [{ message: `the schema threw ${error instanceof Error ? error.name : 'a value'}` }] }
   }
   if (result.issues === undefined) return { value: result.value }
   const issues = new Map<string, string>()

@@ -9,6 +9,8 @@ interface JsonSchema {
   readonly const?: unknown
   readonly enum?: readonly unknown[]
   readonly default?: unknown
+  readonly format?: string
+  readonly pattern?: string
   readonly required?: readonly string[]
   readonly properties?: Readonly<Record<string, JsonSchema>>
   readonly additionalProperties?: JsonSchema | boolean
@@ -81,6 +83,11 @@ export class Shape {
   /** True if the schema runs its own function on the input, which may then have any type. */
   get isPreprocessed(): boolean {
     return this.#variants.flat().some(({ preprocessed }) => preprocessed)
+  }
+
+  /** True if the schema accepts only strings of a certain form, such as URLs. */
+  get hasFormat(): boolean {
+    return this.#variants.flat().some(({ format, pattern }) => format ?? pattern)
   }
 
   /** True if the schema accepts neither objects nor arrays. */
@@ -162,8 +169,7 @@ export class Shape {
 
   /** Returns the properties in `value`, at any depth, that this shape does not declare. */
   findUnknown(value: unknown, parent: readonly string[] = []): UnknownProperty[] {
-    if (typeof value !== 'object' || value === null || value instanceof Uint8Array || this.isPreprocessed)
-      return []
+    if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return []
     const children = new Map(Object.entries(value))
     const own = this.narrow([...children.keys()], (name, below) => below.allows(children.get(name)))
     return [...children].flatMap(([name, child]) =>
@@ -185,7 +191,8 @@ export class Shape {
       .map((variant) => new Shape(this.#root, [variant]))
       .filter((shape) => !shape.isScalar && names.every((name) => fits(name, shape.at(name))))
     const isComplete = (shape: Shape): boolean =>
-      shape.required.every((name) => names.includes(name) || !shape.at(name).isScalar)
+      shape.required.every((name) => names.includes(name) || shape.at(name).#needsNoKeys) &&
+      (!shape.#isStrict || names.every((name) => shape.#declares(name)))
     if (fitting.length === 0) return this
     return (
       fitting.find(isComplete) ??
@@ -194,6 +201,15 @@ export class Shape {
         fitting.flatMap((shape) => shape.#variants),
       )
     )
+  }
+
+  get #isStrict(): boolean {
+    return this.#variants.flat().some(({ additionalProperties }) => additionalProperties === false)
+  }
+
+  /** True for a section that can be empty. */
+  get #needsNoKeys(): boolean {
+    return !this.isScalar && this.required.every((name) => !this.at(name).isScalar)
   }
 
   #declares(name: string): boolean {
