@@ -18,13 +18,17 @@ export type Conversion =
  */
 export function convertValue(name: string, shape: Shape, given: unknown, depth = 0): Conversion {
   if (shape.isPreprocessed || given === null) return { value: given }
-  // In a union of a number and a URL, '10' is the number, although the URL is a string, too.
-  const isFinal = shape.allows(given) && !(typeof given === 'string' && shape.hasFormat)
-  const value = isFinal ? given : listReadings(name, given).find((reading) => shape.allows(reading))
+  const value = chooseReading(name, shape, given)
   if (value === undefined) return { reason: `expected ${shape.describe()}` }
   return typeof value === 'object' && !(value instanceof Uint8Array)
     ? convertFields(shape, value as object, depth)
     : { value }
+}
+
+function chooseReading(name: string, shape: Shape, given: unknown): unknown {
+  // In a union of a number and a URL, '10' is the number, although the URL is a string, too.
+  const isFinal = shape.allows(given) && !(typeof given === 'string' && shape.hasFormat)
+  return isFinal ? given : listReadings(name, given).find((reading) => shape.allows(reading))
 }
 
 /** Deeper JSON could exhaust the stack. */
@@ -34,11 +38,11 @@ const depthMax = 32
 function convertFields(shape: Shape, container: object, depth: number): Conversion {
   if (depth === depthMax) return { reason: `its JSON has more than ${depthMax} levels` }
   const fields = new Map(Object.entries(container))
-  const convert = (name: string, below: Shape): Conversion =>
-    convertValue(name, below, fields.get(name), depth + 1)
-  const own = shape.narrow([...fields.keys()], (name, below) => convert(name, below).reason === undefined)
+  const fits = (name: string, below: Shape): boolean =>
+    fields.get(name) === null || chooseReading(name, below, fields.get(name)) !== undefined
+  const own = shape.narrow([...fields.keys()], fits)
   for (const name of fields.keys()) {
-    const { value, reason } = convert(name, own.at(name))
+    const { value, reason } = convertValue(name, own.at(name), fields.get(name), depth + 1)
     if (reason !== undefined) return { reason: own.names.includes(name) ? `${name}: ${reason}` : reason }
     fields.set(name, value)
   }
