@@ -165,7 +165,7 @@ export function connect<Service extends TypedService>(
   return {
     ...createClient<TypesOf<Service>>(login, namespace),
     part: (name) => createClient(login, name),
-    admin: createClient(login, 'admin', { isStateless: true }),
+    admin: createClient(login, 'admin', { isNumbered: isNumberedInAdmin }),
     sync: (options) => LiveValues.of(login.nodes).sync(options),
     setToken: (token) => login.replace(token),
     close,
@@ -175,7 +175,16 @@ export function connect<Service extends TypedService>(
 
 /** Like `connect(urls).admin`, through connections that the caller owns. */
 export const connectAdmin = (nodes: Nodes): AdminClient =>
-  connectThrough(nodes, 'admin', { isStateless: true })
+  connectThrough(nodes, 'admin', { isNumbered: isNumberedInAdmin })
+
+/** C4.7 of docs/calls.md. A setting of one node, which names that node, must change even without a majority. */
+function isNumberedInAdmin(name: string, input: unknown): boolean {
+  if (name === 'setSetting' || name === 'unsetSetting')
+    return (input as { readonly node?: number } | undefined)?.node === undefined
+  return ['drain', 'resume', 'holdUpgrades', 'releaseUpgrades', 'revoke', 'enableTls', 'disableTls'].includes(
+    name,
+  )
+}
 
 /** Like `connect`, through connections that the caller owns. */
 export function connectThrough<Types extends Operations>(

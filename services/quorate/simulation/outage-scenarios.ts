@@ -140,7 +140,7 @@ export const outageScenarios: Readonly<Record<string, () => Promise<void>>> = {
       const [gateway = assert.fail()] = scene.cluster.proxies
       let count = 0
       for (const format of gateway.errorFormats)
-        for (const status of [400, 401, 404, 409, 429, 500, 503]) {
+        for (const status of [200, 204, 400, 401, 404, 409, 429, 500, 503]) {
           gateway.fail(status, format)
           await using client = connect<Simulated>(scene.options.urls, scene.options)
           assert.equal(await client.part('ledger').submit.add('a'), ++count)

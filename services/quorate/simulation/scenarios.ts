@@ -18,6 +18,7 @@ import { outageScenarios } from './outage-scenarios.ts'
 import { ownSessionScenarios } from './own-session-scenarios.ts'
 import { bothChannels, once, playScene, type Scene, type SceneOptions, scenario } from './scene.ts'
 import type { Simulated } from './service.ts'
+import { slownessScenarios } from './slowness-scenarios.ts'
 import { watchScenarios } from './watch-scenarios.ts'
 
 const behind = (way: 'balancer' | 'proxies'): SceneOptions[] => bothChannels.map((each) => ({ ...each, way }))
@@ -87,6 +88,7 @@ async function holdThroughBurst(
 
 export const scenarios: Readonly<Record<string, () => Promise<void>>> = {
   ...watchScenarios,
+  ...slownessScenarios,
   ...loginScenarios,
   ...ownSessionScenarios,
   ...outageScenarios,

@@ -3,11 +3,12 @@
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { createServer, type IncomingHttpHeaders } from 'node:http'
+import type { IncomingHttpHeaders } from 'node:http'
 import { homedir, tmpdir } from 'node:os'
 import { join, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { listen, openOperatorSocket } from '@quorate/server/internal'
+import { createStandIn } from '@quorate/test-support/stand-in'
 import { test } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
 import { examples } from './examples.ts'
@@ -31,7 +32,7 @@ async function runWithEnv(environment: Readonly<Record<string, string>>, ...args
 
 test('the command line takes precedence over the environment', async () => {
   const seen: IncomingHttpHeaders[] = []
-  const server = createServer(({ headers }, response) => {
+  const server = createStandIn(({ headers }, response) => {
     seen.push(headers)
     response.setHeader('content-type', 'application/json').end('{"result": {"items": []}}')
   })

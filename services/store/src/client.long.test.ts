@@ -5,6 +5,7 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { decodeValue, type KeyChange, ServiceError, StoreClient } from '@quorate/client'
+import { createStandIn } from '@quorate/test-support/stand-in'
 import { suite } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
 import { type Context as GroupContext, openNodes } from './server/three-nodes.test-support.ts'
@@ -160,7 +161,7 @@ test('a watch reports a transaction once, even if a stream ends in the middle of
     '{"prefix":"","after":1}': item(put('a', 2)) + last.slice(0, last.indexOf('"c"')),
     '{"prefix":"","after":2}': last,
   }
-  await using site = createServer(async (request, response) => {
+  await using site = createStandIn(async (request, response) => {
     const stream = streams[await text(request)]
     response.setHeader('content-type', stream ? 'text/event-stream' : 'application/json')
     response.end(stream ?? '{"result":{"revision":1,"items":[],"cursor":null}}')

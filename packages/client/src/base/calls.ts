@@ -87,10 +87,10 @@ export interface ServiceCallsOptions {
   /** Default: typed JSON. */
   readonly codec?: Codec
   /**
-   * True for a service such as `admin`, whose commands are all idempotent. Its calls get no sequence number or key.
-   * So they need neither a majority nor the role `reader`, unless their operations do.
+   * Returns false for a command that gets no sequence number or key. It then needs neither a majority nor the role `reader`,
+   * unless its operation does, but a late copy can run again. Default: all commands are numbered.
    */
-  readonly isStateless?: boolean
+  readonly isNumbered?: (name: string, input: unknown) => boolean
 }
 
 /** All services that a client calls share its ids. */
@@ -100,20 +100,21 @@ export class ServiceCalls<Types extends Operations = Record<Kind, AnyCalls>> {
   readonly nodes: Nodes
   readonly #prefix: string
   readonly #codec: Codec
-  /** `null` in a stateless service. */
-  readonly #commands: ExactlyOnce | null
+  readonly #commands: ExactlyOnce
+  readonly #isNumbered: NonNullable<ServiceCallsOptions['isNumbered']>
 
   /** @param namespace as in `defineService` */
   constructor(
     nodes: Nodes,
     namespace?: string,
-    { codec = typedJson, isStateless = false }: ServiceCallsOptions = {},
+    { codec = typedJson, isNumbered = () => true }: ServiceCallsOptions = {},
   ) {
     this.nodes = nodes
     this.#prefix = namespace === undefined ? '' : `/${namespace}`
     this.#codec = codec
     if (!commandsOf.has(nodes)) commandsOf.set(nodes, new ExactlyOnce(nodes))
-    this.#commands = isStateless ? null : (commandsOf.get(nodes) as ExactlyOnce)
+    this.#commands = commandsOf.get(nodes) as ExactlyOnce
+    this.#isNumbered = isNumbered
   }
 
   /** Repeats a command until a node responds. The group applies it once. */
@@ -125,10 +126,10 @@ export class ServiceCalls<Types extends Operations = Record<Kind, AnyCalls>> {
     checkSignalOption(options)
     const { signal, responseTimeoutMs, holdMs } = options
     const request = this.request('commands', name, input, { holdMs })
-    return this.read(
-      await (this.#commands?.submit(request, options) ??
-        this.nodes.ask(request, { signal, responseTimeoutMs })),
-    )
+    const response = this.#isNumbered(String(name), input)
+      ? this.#commands.submit(request, options)
+      : this.nodes.ask(request, { signal, responseTimeoutMs })
+    return this.read(await response)
   }
 
   async query<Name extends keyof Types['queries']>(

@@ -44,18 +44,16 @@ export interface Failure {
 }
 
 /**
- * Returns the failure that a node reports. The errors of some gateways have a code and a message, too. So a failure counts
- * only with the node's header, or with an outcome: a node that still replays its log sends no such header.
+ * Returns false for the response of a proxy, or of another server (C3.10 of docs/calls.md). No status and no body can tell,
+ * because a gateway's `200 ok` or its JSON may look like a node's.
  */
-export function failureOf({ body, isOwn }: NodeResponse): Failure | null {
-  const error = (body as { readonly error?: Failure } | null)?.error
-  if (typeof error?.code !== 'string') return null
-  return isOwn || error['outcome'] === 'unapplied' || error['outcome'] === 'unknown' ? error : null
-}
+export const isFromNode = (response: NodeResponse): boolean => response.isOwn === true
 
-/** Returns false for the response of a proxy, or of another server. */
-export const isFromNode = (response: NodeResponse): boolean =>
-  response.isOwn === true || hasResult(response) || failureOf(response) !== null
+/** Returns the failure that a node reports. */
+export function failureOf(response: NodeResponse): Failure | null {
+  const error = (response.body as { readonly error?: Failure } | null)?.error
+  return isFromNode(response) && typeof error?.code === 'string' ? error : null
+}
 
 /** Returns whether a node, or a proxy in front of it, says that another node should be asked. */
 export const isUnavailable = (status: number): boolean => status >= 502 && status <= 504
@@ -92,12 +90,11 @@ export function resultOf<T>(response: NodeResponse): T {
 }
 
 /** Some routes return 409 with a result instead of an error. A success without a body has the status 204. */
-export function hasResult({ status, body, isOwn }: NodeResponse): boolean {
+export function hasResult(response: NodeResponse): boolean {
+  const { status, body } = response
+  if (!isFromNode(response)) return false
   const hasBody = body !== null && (body as { readonly error?: unknown }).error === undefined
-  return (
-    status === 204 ||
-    (hasBody && (status < 300 || (status === 409 && isOwn === true && typeof body === 'object')))
-  )
+  return status === 204 || (hasBody && (status < 300 || (status === 409 && typeof body === 'object')))
 }
 
 /** Describes a response in one line, for error messages. */

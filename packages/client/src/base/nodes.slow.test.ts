@@ -3,11 +3,11 @@
 import dns from 'node:dns'
 import { createServer, type ServerResponse } from 'node:http'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { createStandIn, listen } from '@quorate/test-support/stand-in'
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
-import { equal, is, match, ok } from 'uvu/assert'
+import { equal, is, match, ok, throws } from 'uvu/assert'
 import { Nodes } from './nodes.ts'
-import { listen } from './stand-in.test-support.ts'
 
 test('the error gives a reason if a host name has several addresses, and all refuse the connection', async () => {
   const { lookup } = dns
@@ -24,11 +24,11 @@ type Found = (error: null, addresses: readonly dns.LookupAddress[]) => void
 
 test('a request that waits for no news is not aborted when the client switches to another node', async () => {
   const held: ServerResponse[] = []
-  const first = createServer(({ method }, response) => {
+  const first = createStandIn(({ method }, response) => {
     if (method === 'DELETE') held.push(response)
     else response.writeHead(503).end()
   })
-  const second = createServer((_, response) => {
+  const second = createStandIn((_, response) => {
     response.end('{}')
     // The client has left the first node, which answers only now.
     for (const each of held) each.end('{}')
@@ -45,7 +45,7 @@ test('a request that waits for no news is not aborted when the client switches t
 
 test('an answer may take longer than `responseTimeoutMs`, as long as parts of it arrive', async () => {
   const parts = 40
-  const server = createServer(async (_, response) => {
+  const server = createStandIn(async (_, response) => {
     response.write('[0')
     for (let part = 1; part < parts; part++) {
       await sleep(50)
@@ -68,7 +68,7 @@ test('a stall and its handshake extend the deadline, but a node that hangs or ha
     ...responses: (readonly [status: number, code: string] | null)[]
   ): Promise<number> => {
     let count = 0
-    const server = createServer((_, response) => {
+    const server = createStandIn((_, response) => {
       const result = responses[Math.min(count++, responses.length - 1)]
       if (result)
         response
@@ -93,7 +93,10 @@ test('a stall and its handshake extend the deadline, but a node that hangs or ha
 })
 
 test('the client closes an idle connection before the server does', async () => {
-  const server = createServer({ keepAliveTimeout: 2_000 }, (_, response) => void response.end('{}'))
+  const server = createServer(
+    { keepAliveTimeout: 2_000 },
+    (_, response) => void response.setHeader('quorate-node', 1).end('{}'),
+  )
   const closed = new Promise((resolve) => {
     server.on('connection', (socket) => {
       socket.once('end', () => resolve('by the client'))
@@ -108,7 +111,7 @@ test('the client closes an idle connection before the server does', async () => 
 })
 
 test('closing the client ends an open request with an error that says so', async () => {
-  const server = createServer(() => nodes.close())
+  const server = createStandIn(() => nodes.close())
   const nodes = new Nodes([await listen(server)], { responseTimeoutMs: 60_000 })
   const request = { method: 'DELETE', path: '/keys/a' } as const
   const error = await nodes.ask(() => request).catch((each) => each)
@@ -140,7 +143,7 @@ test("a gateway's error leaves a command in doubt, even if it has the shape of a
 
 test('a client retries with new credentials, and gives up if there are none', async () => {
   let [valid, inFile] = ['old', 'old']
-  const server = createServer(({ headers }, response) =>
+  const server = createStandIn(({ headers }, response) =>
     response.writeHead(headers.authorization === `Bearer ${valid}` ? 200 : 401).end('{}'),
   )
   const options = {
@@ -157,6 +160,10 @@ test('a client retries with new credentials, and gives up if there are none', as
   match(await ask().catch(({ message }) => message), /status 401/)
   nodes.close()
   server.close()
+})
+
+test("the URLs must not mix the operator's socket with HTTP, because these are two identities", () => {
+  throws(() => new Nodes(['unix:/run/quorate/operator', 'http://127.0.0.1:8090'], {}), /must not mix/)
 })
 
 test.run()

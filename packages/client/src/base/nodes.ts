@@ -40,9 +40,19 @@ export const longWaitMs = 5_000
 export interface ClientOptions extends NodesOptions {
   /**
    * URLs of the nodes, such as `https://node1.example:8090`, the nearest first. The client asks the same node until
-   * that node stops responding, and then the next.
+   * that node stops responding, and then the next. The operator's socket, `unix:PATH`, cannot be mixed with HTTP URLs.
    */
   readonly urls: readonly string[]
+}
+
+/** The group knows a command's number only together with its client's identity, and a socket has its own identity (C4.8). */
+function checkOneIdentity(urls: readonly string[]): void {
+  const socket = urls.find((url) => `${url}`.startsWith('unix:'))
+  const other = urls.find((url) => !`${url}`.startsWith('unix:'))
+  if (socket === undefined || other === undefined) return
+  throw new TypeError(
+    `The URLs must not mix the operator's socket with HTTP (got ${socket} and ${other}), because a repeated command could be applied twice. Give either the socket, or only HTTP URLs`,
+  )
 }
 
 export class Nodes {
@@ -63,7 +73,7 @@ export class Nodes {
   /**
    * @param urls an entry can also be a node, whose connection this client then shares
    * @param defaultDeadlineMs the default of `deadlineMs`. Unlike the option, it does not change that of `outageDeadlineMs`
-   * @throws {TypeError} the list is empty, or an entry is not a URL
+   * @throws {TypeError} the list is empty, an entry is not a URL, or it has both sockets and other URLs
    * @throws {ServiceError} `bad-request`: a duration is out of range
    */
   constructor(urls: readonly (string | Node)[], options: NodesOptions, defaultDeadlineMs = 10_000) {
@@ -74,6 +84,7 @@ export class Nodes {
     } = options
     const { outageDeadlineMs = options.deadlineMs ?? 60_000 } = options
     if (urls.length === 0) throw new TypeError('Give the URL of at least one node')
+    checkOneIdentity(urls.map((each) => (each instanceof Node ? each.url : each)))
     checkDuration('responseTimeoutMs', responseTimeoutMs, 1, dayMs)
     checkDuration('deadlineMs', deadlineMs)
     checkDuration('outageDeadlineMs', outageDeadlineMs)

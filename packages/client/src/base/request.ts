@@ -18,7 +18,7 @@ export interface NodeResponse {
   readonly status: number
   /** The parsed JSON, or `null` if there is none. For plain text, the text. */
   readonly body: unknown
-  /** True if the response is known to be a node's own, whatever its body is. */
+  /** True if the response has the header `Quorate-Node`, or came on a node's WebSocket. */
   readonly isOwn?: boolean
   /**
    * The parts of an event stream or a backup: bytes over HTTP, and strings over a WebSocket. They end early, or throw, if

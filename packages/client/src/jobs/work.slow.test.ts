@@ -1,10 +1,11 @@
 // The requests of an application to its node. In this test, the node is a plain HTTP server.
 
 import { once } from 'node:events'
-import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
+import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { createStandIn } from '@quorate/test-support/stand-in'
 import { test } from 'uvu'
 import { equal, is, match, ok, unreachable } from 'uvu/assert'
 import { ServiceCalls } from '../base/calls.ts'
@@ -34,7 +35,7 @@ async function perform({
   warn = unreachable,
 }: Run): Promise<void> {
   let events: ServerResponse
-  const server = createServer((request, response) => {
+  const server = createStandIn((request, response) => {
     // A probe.
     if (request.url === '/websocket') return void response.end('{}')
     if (request.url !== '/watches/jobs/attempts') return void respond(request, response, events)

@@ -5,10 +5,9 @@ import { allowManyListeners, pause } from '@quorate/lease/internal'
 import { throwIfAborted } from '../base/abort.ts'
 import { checkDuration } from '../base/encode.ts'
 import { ServiceError } from '../base/errors.ts'
+import { backoffMs, backoffs, withJitter } from '../base/retry/backoff.ts'
 import type { AcquireOptions, Lock, Want } from './lock.ts'
 import type { Session } from './session.ts'
-
-const retryMs = 100
 
 export class OwnSession {
   readonly #open: (signal: AbortSignal) => Promise<Session>
@@ -29,7 +28,7 @@ export class OwnSession {
     const { signal, waitMs = Number.POSITIVE_INFINITY } = options
     checkDuration('waitMs', waitMs)
     const endMs = performance.now() + waitMs
-    for (;;) {
+    for (let failures = 1; ; failures++) {
       throwIfAborted(signal)
       try {
         const session = await unlessAborted(this.#get(), signal)
@@ -40,7 +39,7 @@ export class OwnSession {
         if (signal?.aborted || !(error instanceof ServiceError)) throw error
         if (error.code === 'timeout') return null
         if (!this.#mayRetry(error) || performance.now() >= endMs + this.#deadlineMs) throw error
-        await pause(retryMs, { signal })
+        await pause(withJitter(backoffMs(backoffs.failing, failures)), { signal })
       }
     }
   }

@@ -1,9 +1,9 @@
 // services/store tests the client with real nodes. These tests need responses in one exact order.
 
 import { createServer } from 'node:http'
+import { listen } from '@quorate/test-support/stand-in'
 import { test } from 'uvu'
 import { equal } from 'uvu/assert'
-import { listen } from '../base/stand-in.test-support.ts'
 import { StoreClient } from './client.ts'
 
 test('`deletePrefix` is unapplied only if none of its transactions was applied', async () => {

@@ -23,6 +23,7 @@ import {
   type CallOptions,
   checkSignalOption,
   checkSubmitOptions,
+  type OnceOptions,
   type SubmitOptions,
 } from './calls/call-options.ts'
 import type { Metadata } from './calls/metadata.ts'
@@ -234,6 +235,11 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
   /** The same as `status.primary`, for code that asks at each call. It does not compute the rest of the status. */
   get isPrimary(): boolean {
     return this.#runtime.participation.primary
+  }
+
+  /** How long a recent entry took from its arrival at this replica until it was applied, in milliseconds. 0 at first. */
+  get commitMs(): number {
+    return this.#runtime.loop.commitMs
   }
 
   /**
@@ -487,7 +493,7 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
    *
    * @throws {QuorateError} as `metadata.update`, because the hold is the record `$upgrade-hold`
    */
-  async holdUpgrades(options: CallOptions = {}): Promise<void> {
+  async holdUpgrades(options: OnceOptions = {}): Promise<void> {
     await this.#runtime.metadata.update(upgradeHoldKey, () => true, options)
   }
 
@@ -496,7 +502,7 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
    *
    * @throws {QuorateError} `NoQuorum`, `DeadlineExceeded`, `Aborted`
    */
-  async releaseUpgrades(options: CallOptions = {}): Promise<void> {
+  async releaseUpgrades(options: OnceOptions = {}): Promise<void> {
     await this.#runtime.metadata.update(upgradeHoldKey, () => undefined, options)
   }
 

@@ -3,7 +3,7 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import type { CredentialInfo, IdentityInfo, Permissions } from '@quorate/client'
-import type { Replica } from '@quorate/core'
+import type { OnceOptions, Replica } from '@quorate/core'
 import { RequestError } from '../errors.ts'
 import { hashToken } from './tokens.ts'
 
@@ -199,19 +199,23 @@ export class Identities {
    *
    * @throws {RequestError} `not-found`
    */
-  async revoke(name: string, id?: string): Promise<IdentityInfo> {
+  async revoke(name: string, id?: string, call?: OnceOptions): Promise<IdentityInfo> {
     for (const [sha256, holder] of this.#local)
       if (holder.name === name && id === undefined) this.#local.delete(sha256)
     const isRevoked = (credential: Credential): boolean => id === undefined || shortId(credential) === id
     let revoked!: IdentityRecord
-    await this.#update(name, (found) => {
-      const old = found ?? rejectUnknown(name, 'Check the list of identities')
-      revoked = { ...old, credentials: old.credentials.filter(isRevoked) }
-      if (revoked.credentials.length === 0)
-        throw new RequestError(404, 'not-found', `'${name}' has no credential with the id '${id}'`)
-      const credentials = old.credentials.filter((each) => !isRevoked(each))
-      return credentials.length === 0 ? undefined : { ...old, credentials }
-    })
+    await this.#update(
+      name,
+      (found) => {
+        const old = found ?? rejectUnknown(name, 'Check the list of identities')
+        revoked = { ...old, credentials: old.credentials.filter(isRevoked) }
+        if (revoked.credentials.length === 0)
+          throw new RequestError(404, 'not-found', `'${name}' has no credential with the id '${id}'`)
+        const credentials = old.credentials.filter((each) => !isRevoked(each))
+        return credentials.length === 0 ? undefined : { ...old, credentials }
+      },
+      call,
+    )
     return describe(name, revoked)
   }
 
@@ -235,6 +239,7 @@ export class Identities {
   async #update<T extends IdentityRecord | undefined>(
     name: string,
     change: (old: IdentityRecord | undefined) => T,
+    call: OnceOptions = { deadlineMs: this.#deadlineMs() },
   ): Promise<T> {
     let changed!: T
     const changeStored = (found: unknown): StoredRecord | undefined => {
@@ -244,7 +249,7 @@ export class Identities {
       // Root creates a delegation for each of its commands, and only at its own node.
       return name.startsWith(delegationPrefix) ? changed : addTombstones(stored, changed)
     }
-    await this.#replica.metadata.update(keyPrefix + name, changeStored, { deadlineMs: this.#deadlineMs() })
+    await this.#replica.metadata.update(keyPrefix + name, changeStored, call)
     return changed
   }
 }

@@ -1,10 +1,11 @@
 // The builder of the built-in service's operations, and what they share on each node.
 
-import type { Machine } from '@quorate/core'
+import type { Machine, OnceOptions } from '@quorate/core'
 import type { Registry } from 'prom-client'
 import { z } from 'zod'
 import type { Endpoint } from '../adapters/tls/endpoint.ts'
-import type { QueryCall } from '../service/call.ts'
+import type { CommandCall } from '../dispatch/run/call.ts'
+import type { Call, QueryCall } from '../service/call.ts'
 import type { BuiltInOptions } from '../service/operation.ts'
 import { operationsOf } from '../service/operation.ts'
 import type { GroupStatus } from './status/group-status.ts'
@@ -20,8 +21,14 @@ export interface AdminContext {
 
 export const define = operationsOf<Machine, AdminContext, never, BuiltInOptions>()
 
-/** No command of this service needs an idempotency key: a repetition does no harm, and some work without a majority (C4.7). */
+/** For a command that needs no majority, or has several steps, and so gets no number. C4.7 lists each with its risk. */
 export const operatorCommand = { role: 'operator', idempotent: true } as const
+
+/** Returns the options with which an operation's one command is applied only once, however late a copy arrives (C4.7). */
+export const once = (call: Call): OnceOptions => ({
+  deadlineMs: call.node.deadlineMs,
+  idempotency: (call as CommandCall).identify('admin'),
+})
 
 export const nodeid = z.int().min(1).max(0xffff_ffff).describe('Node id')
 

@@ -14,7 +14,14 @@ export async function respondDuringReplay<T>(
   let message = ''
   let listening: Promise<unknown> | undefined
   const server = createServer((_, response) => {
-    response.writeHead(503, { 'content-type': 'application/json', 'retry-after': '1', connection: 'close' })
+    // The node's id is not known yet, and Corosync never gives one the id 0.
+    const headers = {
+      'content-type': 'application/json',
+      'quorate-node': 0,
+      'retry-after': '1',
+      connection: 'close',
+    }
+    response.writeHead(503, headers)
     response.end(JSON.stringify({ error: { code: 'not-ready', message, outcome: 'unapplied' } }))
   })
   // A client with TLS must try another node. After a response in plain text, it would blame its own URL.

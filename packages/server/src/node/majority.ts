@@ -35,6 +35,8 @@ export class Majority {
   #silenceMs = 0
   /** True if the replica believes in its majority, but the silence has lasted too long. */
   #isDeaf = false
+  /** How long the last read took, unless an entry has been applied since. */
+  #probeMs = 0
   /** Aborts the open read; `null` if there is none. */
   #probing: AbortController | null = null
 
@@ -63,6 +65,11 @@ export class Majority {
     return !this.#isDeaf && this.#replica.isPrimary
   }
 
+  /** How long the group has recently needed to commit an entry, or to confirm a read if it is idle, in milliseconds (C2.7). */
+  get latencyMs(): number {
+    return Math.max(this.#replica.commitMs, this.#probeMs)
+  }
+
   /** Calls `listener` whenever `isPresent` may have changed, until the returned function is called. */
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener)
@@ -84,7 +91,7 @@ export class Majority {
     const { primary, applied, failureDetectionMs } = this.#replica.status
     if (!primary) return
     if (applied === this.#applied) this.#silenceMs += tickMs
-    else this.#hear()
+    else this.#hear(0)
     this.#applied = applied
     const { failureDetections, msMin } = silenceMax
     const limitMs = Math.max(failureDetections * failureDetectionMs, msMin, this.#graceMs())
@@ -97,9 +104,10 @@ export class Majority {
 
   async #probe(): Promise<void> {
     this.#probing = new AbortController()
+    const startMs = performance.now()
     try {
       await this.#replica.probe({ deadlineMs: silenceMax.msMin, signal: this.#probing.signal })
-      this.#hear()
+      this.#hear(performance.now() - startMs)
     } catch (error) {
       // After a read that has failed, the silence continues, and the next tick sends another.
       if (!(error instanceof QuorateError)) throw error
@@ -108,7 +116,8 @@ export class Majority {
     }
   }
 
-  #hear(): void {
+  #hear(probeMs: number): void {
+    this.#probeMs = probeMs
     this.#silenceMs = 0
     if (this.#isDeaf && this.#replica.isPrimary) this.#regain()
   }

@@ -232,19 +232,19 @@ async function open<M extends Machine>(
       replica,
       map: local,
       log,
-      deadlineMs: () => limits().deadlineMs,
       record: (level, message, facts) => timeline.record({ kind: 'settings', level, message, facts }),
     }),
   )
   const http = await settings.addForNode('http.', httpLimits)
   const limits = (): HttpLimits => http.value
+  const deadlineMs = (): number => Math.max(limits().deadlineMs, commitsPerDeadline * majority.latencyMs)
   await settings.addForReplica()
   status.problems.add(() => settings.findProblems(), { scope: 'node' })
   const hasMajority = (): boolean => majority.isPresent
   const openCalls = new OpenCalls(limits)
   const scheduler = new FairScheduler()
   const memory = new CallMemory(options.callMemoryBytesMax)
-  const window = new CommandWindow(() => limits().deadlineMs)
+  const window = new CommandWindow()
   const majority = keep(
     new Majority(
       replica,
@@ -278,7 +278,8 @@ async function open<M extends Machine>(
     machine,
     limits,
     pageUrl: () => status.urls[0] ?? endpoint.url ?? null,
-    identities: new Identities(replica, () => limits().deadlineMs),
+    identities: new Identities(replica, deadlineMs),
+    deadlineMs,
     log: log ?? pino({ enabled: false }),
     listNodes,
     listOtherGroups: () => (others === null ? [] : others.list()),
@@ -358,6 +359,12 @@ function openMap({ map, group, prefix = `quorate.${group}.`, limits = {} }: Node
   const entries = Object.entries(limits).map(([name, value]) => [`quorate.http.${name}`, value])
   return LocalMap.open(new MemoryMap(Object.fromEntries(entries)), 'quorate.')
 }
+
+/**
+ * While commits are slow, a call may wait for this many (C2.7). Its entry first travels around the ring, may find the disks
+ * busy with an earlier write, and may follow a read.
+ */
+const commitsPerDeadline = 3
 
 /** A new group chooses its voters before it has settings. `Settings` reports a value that is not valid. */
 function readVotersMax(map: LocalMap): number {

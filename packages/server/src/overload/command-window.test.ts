@@ -18,14 +18,10 @@ const createSender = (name: string, signal = new AbortController().signal): Send
 
 /** A window, and a replica that applies its commands in order. */
 class Group {
-  readonly window: CommandWindow
+  readonly window = new CommandWindow()
   readonly open: { readonly sender: Sender; readonly costMs: number }[] = []
   readonly failures: string[] = []
   readonly spentMs: Record<string, number> = {}
-
-  constructor(deadlineMs = 600_000) {
-    this.window = new CommandWindow(() => deadlineMs)
-  }
 
   submit(name: string, count: number, costMs: number, signal?: AbortSignal): void {
     for (let place = 0; place < count; place++) {
@@ -98,17 +94,17 @@ test('a new client cannot fill the room that the cheap commands of another have 
   await group.apply()
 })
 
-test('a waiting command fails as unapplied after the deadline, or if its client has left', async () => {
-  const group = new Group(1)
+test('a waiting command fails as unapplied if its client has left', async () => {
+  const group = new Group()
   const controller = new AbortController()
   group.submit('ann', 5, 1)
   group.submit('bob', 1, 1, controller.signal)
   controller.abort()
   group.submit('bob', 1, 1, controller.signal)
-  await waitUntil(() => group.failures.length === 3)
-  equal(group.failures, ['Aborted unapplied', 'Aborted unapplied', 'DeadlineExceeded unapplied'])
+  await waitUntil(() => group.failures.length === 2)
+  equal(group.failures, ['Aborted unapplied', 'Aborted unapplied'])
   await group.apply()
-  equal(group.spentMs, { ann: 4 })
+  equal(group.spentMs, { ann: 5 })
 })
 
 test('in a stall, waiting commands fail as unapplied, so that their clients can ask another node', async () => {
@@ -123,7 +119,7 @@ test('in a stall, waiting commands fail as unapplied, so that their clients can 
 })
 
 test('a client has at most 128 open commands, however many names they have', async () => {
-  const window = new CommandWindow(() => 600_000)
+  const window = new CommandWindow()
   let open = 0
   let openMax = 0
   const submit = async (): Promise<void> => {

@@ -102,7 +102,6 @@ function isAtLimit({ flows }: Client, flow: Flow): boolean {
 }
 
 export class CommandWindow {
-  readonly #deadlineMs: () => number
   readonly #clients = new Map<string, Client>()
   /** The clients with waiting commands. The first is next. */
   readonly #line = new Set<Client>()
@@ -112,11 +111,6 @@ export class CommandWindow {
   /** Estimated cost of the open commands. */
   #workMs = 0
   #periodEndMs = 0
-
-  /** @param deadlineMs returns how long a command may wait */
-  constructor(deadlineMs: () => number) {
-    this.#deadlineMs = deadlineMs
-  }
 
   /**
    * Submits a command when it has a place. All protocols submit the commands of their clients through this.
@@ -144,8 +138,8 @@ export class CommandWindow {
   /**
    * Takes a place for a command. Call `leave` when it has its outcome.
    *
-   * @returns `null` if there is room now. Otherwise a promise. It rejects with a `QuorateError` after the deadline, if the
-   * group stalls, or if the sender closes. The command then has no place
+   * @returns `null` if there is room now. Otherwise a promise. It rejects with a `QuorateError` if the group stalls, or if
+   * the sender closes. The command then has no place
    */
   enter(sender: Sender, command: string): Promise<void> | null {
     this.#shrinkIfUnused()
@@ -204,16 +198,13 @@ export class CommandWindow {
   #wait(client: Client, flow: Flow, sender: Sender): Promise<void> {
     return new Promise((resolve, reject) => {
       const waiter: Waiter = (error) => {
-        clearTimeout(timer)
         stopListening()
         client.waiters.delete(waiter)
         if (client.waiters.size === 0) this.#line.delete(client)
         if (error === undefined) resolve()
         else reject(error)
       }
-      const expire = (): void => waiter(unsent('DeadlineExceeded', 'The command has waited behind others'))
       const abort = (): void => waiter(unsent('Aborted', 'The client has disconnected'))
-      const timer = setTimeout(expire, this.#deadlineMs())
       const stopListening = sender.onClose(abort)
       if (client.waiters.size === 0) client.creditMs = turnMs
       client.waiters.set(waiter, flow)

@@ -20,7 +20,9 @@ export const httpLimits = z.object({
     .min(50)
     .max(86_400_000)
     .default(2_000)
-    .describe('How long a command or a read may take'),
+    .describe(
+      'How long a command or a read may take. While commits are slow, it gets three times as long as they take',
+    ),
   pollsPerClientMax: count(
     10_000,
     'Requests of one client that may wait for delayed responses at the same time',

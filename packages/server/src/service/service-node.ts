@@ -3,10 +3,10 @@
 import type { Setting, SettingValue, Status } from '@quorate/client'
 import type { ConfiguredNode, LiveConfig } from '@quorate/cmap-config'
 import type {
-  CallOptions,
   CombinedMachine,
   Commands,
   Machine,
+  OnceOptions,
   Replica,
   StateOf,
   SubmitOptions,
@@ -27,6 +27,7 @@ export interface NodeHost {
   readonly replica: Replica
   readonly machine: Machine
   readonly limits: () => HttpLimits
+  readonly deadlineMs: () => number
   readonly pageUrl: () => string | null
   readonly listNodes: () => readonly ConfiguredNode[]
   readonly listOtherGroups: () => readonly OtherGroup[] | null
@@ -53,7 +54,7 @@ export interface NodeSettings {
   /** @throws {RequestError} `not-found` */
   get(name: string): Setting
   /** @param value `undefined` restores the default @param by name of the identity */
-  change(name: string, value: SettingValue | undefined, by: string): Promise<Setting>
+  change(name: string, value: SettingValue | undefined, by: string, call?: OnceOptions): Promise<Setting>
 }
 
 /** The version of a service that has declared some settings. They are in force only while it runs. */
@@ -77,8 +78,8 @@ export class ServiceNode<M extends Machine = Machine> {
   /** Metrics of this service: `new Gauge({ …, registers: [node.metrics] })` adds one. */
   readonly metrics: Registry = new Registry()
   readonly log: Log
-  readonly #barriers = new SharedReads(() => this.replica.barrier({ deadlineMs: this.limits.deadlineMs }))
-  readonly #probes = new SharedReads(() => this.replica.probe({ deadlineMs: this.limits.deadlineMs }))
+  readonly #barriers = new SharedReads(() => this.replica.barrier({ deadlineMs: this.deadlineMs }))
+  readonly #probes = new SharedReads(() => this.replica.probe({ deadlineMs: this.deadlineMs }))
   readonly #host: NodeHost
   /** Starts the names of the service's settings. It is empty, or the name of a part with a dot. */
   readonly #prefix: string
@@ -150,6 +151,11 @@ export class ServiceNode<M extends Machine = Machine> {
     return this.#host.limits()
   }
 
+  /** How long a read or a command may wait for the group now: `limits.deadlineMs`, or longer while commits are slow (C2.7). */
+  get deadlineMs(): number {
+    return this.#host.deadlineMs()
+  }
+
   /**
    * URL of the web page, for links that people receive: the URL that this node advertises, or else that of another
    * node. If no node advertises one, the address at which this node listens. `null` until it does.
@@ -159,7 +165,7 @@ export class ServiceNode<M extends Machine = Machine> {
   }
 
   /**
-   * Submits commands. A command fails if there is no response within `limits.deadlineMs`.
+   * Submits commands. A command fails if there is no response within `deadlineMs`.
    *
    * @throws {QuorateError} `NoQuorum`: this node has had no majority for longer than `limits.deadlineMs`
    */
@@ -181,11 +187,16 @@ export class ServiceNode<M extends Machine = Machine> {
   submitCommand(
     name: string,
     input: unknown,
-    { idempotency, caller, isParsed, onApplied }: Omit<SubmitOptions, keyof CallOptions> = {},
+    {
+      deadlineMs = this.deadlineMs,
+      idempotency,
+      caller,
+      isParsed,
+      onApplied,
+    }: Omit<SubmitOptions, 'signal'> = {},
   ): Promise<unknown> {
     const { majority, load } = this.#host
     majority.check()
-    const { deadlineMs } = this.limits
     const { submit } = this.replica.with({ deadlineMs, idempotency, caller, isParsed, onApplied })
     return load.time(() => Reflect.get(submit as object, name)(input))
   }
@@ -199,7 +210,7 @@ export class ServiceNode<M extends Machine = Machine> {
    */
   read<T>(select: (state: StateOf<M>) => T): Promise<T> {
     this.#host.majority.check()
-    const read = this.replica.read((state) => state, { deadlineMs: this.limits.deadlineMs })
+    const read = this.replica.read((state) => state, { deadlineMs: this.deadlineMs })
     return this.#afterRead(read, select)
   }
 

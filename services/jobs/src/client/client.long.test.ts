@@ -1,13 +1,13 @@
 // The client and the HTTP interface of the jobs, on three nodes in this process.
 
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { createServer } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { RunInfo } from '@quorate/client'
 import { JobClient, type RunEvent } from '@quorate/client'
 import { typedJson } from '@quorate/client/internal'
 import { eventText, listen } from '@quorate/server/internal'
+import { createStandIn } from '@quorate/test-support/stand-in'
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
@@ -383,7 +383,7 @@ test('runs are listed by pages, the newest first, and a waiting one can be stopp
 })
 
 test('a client that follows a run learns how much of a long output it has missed', async () => {
-  const server = createServer(({ method }, response) => {
+  const server = createStandIn(({ method }, response) => {
     // This stand-in has no WebSocket.
     if (method === 'GET') return void response.writeHead(404).end()
     response.writeHead(200, { 'content-type': 'text/event-stream' })

@@ -1,9 +1,9 @@
 // Elections, fences, and what others see of a lock.
 
-import { createServer } from 'node:http'
 import { setImmediate as turn } from 'node:timers/promises'
 import { Fence, LockClient, ServiceError, type Session, shared } from '@quorate/client'
 import { eventText, listen } from '@quorate/server/internal'
+import { createStandIn } from '@quorate/test-support/stand-in'
 import { equal, is, ok, throws } from 'uvu/assert'
 import { clientSuite, openSessions } from './client-suite.test-support.ts'
 
@@ -98,7 +98,7 @@ test('a watch does not fall behind if a lock changes faster than the client can 
   const format = (lock: string, index: number): string =>
     `${eventText('change', { key: lock, after: { lock } })}id: ${index}\n${eventText('position', {})}`
   const paths: unknown[] = []
-  await using site = createServer((request, response) => {
+  await using site = createStandIn((request, response) => {
     paths.push(request.url)
     response.setHeader('content-type', 'text/event-stream')
     response.write(changes.map(format).join(''))

@@ -2,10 +2,10 @@
 
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
-import { createServer } from 'node:http'
 import { fileURLToPath } from 'node:url'
 import { Fence, LockClient, type Session } from '@quorate/client'
 import { listen } from '@quorate/server/internal'
+import { createStandIn } from '@quorate/test-support/stand-in'
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
 import { equal, is, match, ok, throws } from 'uvu/assert'
@@ -13,7 +13,7 @@ import { Nodes } from '../server/service.test-support.ts'
 
 test('the signals of a session and its lock fire after a pause, even if they were kept in variables', async () => {
   const { now } = performance
-  const server = createServer(({ url = '' }, response) => {
+  const server = createStandIn(({ url = '' }, response) => {
     const isGrant = url.includes('/acquire')
     response.end(
       JSON.stringify({
@@ -77,7 +77,7 @@ test('a session follows the default lifetime, keeps what it was granted, and war
 test('a client that was paused until its lease had ended does not renew the session', async () => {
   const { now } = performance
   const urls: string[] = []
-  const server = createServer(({ url = '' }, response) => {
+  const server = createStandIn(({ url = '' }, response) => {
     urls.push(url)
     response.end(JSON.stringify({ result: { session: 'a', ttlMs: 3_000 } }))
   })
@@ -99,7 +99,7 @@ test('a client that was paused until its lease had ended does not renew the sess
 
 test('`acquire` fails if the client was paused until its lease had ended, even if the lock was granted', async () => {
   const { now } = performance
-  const server = createServer(({ url = '' }, response) => {
+  const server = createStandIn(({ url = '' }, response) => {
     const isGrant = url.includes('/acquire')
     // Simulates the pause: the clock jumps ahead. The answer then arrives before the timer of the lease runs.
     if (isGrant) performance.now = () => now.call(performance) + 60_000

@@ -70,7 +70,9 @@ export class Renewals {
  * the response for at most a fifth of its TTL. So renewals of short sessions wait only 50 ms.
  */
 export function groupRenewals(node: LockNode): (session: string) => Renewals {
-  const submit = async (sessions: readonly string[]) => node.submit.keepAlive(sessions)
+  // If commits become slow just now, the lease may not survive a second attempt. Clients do not wait for this deadline (C2.4).
+  const submit = async (sessions: readonly string[]) =>
+    node.submitCommand('keepAlive', sessions, { deadlineMs: 2 * node.deadlineMs }) as Promise<Leases>
   const soon = new Renewals(50, submit)
   const later = new Renewals(300, submit)
   return (session) => ((node.state.sessions.get(session)?.ttlMs ?? 0) < 5_000 ? soon : later)

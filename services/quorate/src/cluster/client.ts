@@ -6,6 +6,6 @@ import { GroupClient } from '@quorate/server/internal/commands'
 
 export class ClusterClient extends GroupClient {
   readonly cluster: ServiceClient<ClusterOperations> = connectThrough(this.nodes, 'cluster', {
-    isStateless: true,
+    isNumbered: () => false,
   })
 }

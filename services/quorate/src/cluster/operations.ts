@@ -313,11 +313,10 @@ function checkOtherVotes(groups: NonNullable<ServiceNode['otherGroups']>, nodeid
 
 /** Drains a node if it is present. Returns the runs that it has not finished. */
 async function drain(node: ServiceNode, nodeid: number): Promise<string[]> {
-  const { replica, limits } = node
+  const { replica, deadlineMs } = node
   const findDrain = () => replica.status.drains.find((each) => each.nodeid === nodeid)
   if (!replica.status.members.some((member) => member.nodeid === nodeid)) return []
-  if (findDrain()?.until !== 'resume')
-    await replica.drain({ nodeid, wait: false, deadlineMs: limits.deadlineMs })
+  if (findDrain()?.until !== 'resume') await replica.drain({ nodeid, wait: false, deadlineMs })
   return findDrain()?.effects.map((key) => key.replace(/^jobs\//, '')) ?? []
 }
 

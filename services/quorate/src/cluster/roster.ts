@@ -32,7 +32,7 @@ export type Claim = Pick<TokenRecord, 'token' | 'host' | 'node'>
 
 const empty: Roster = { added: [], removed: [], tokens: [], last: null }
 
-type Host = Pick<ServiceNode, 'replica' | 'limits'>
+type Host = Pick<ServiceNode, 'replica' | 'deadlineMs'>
 
 /** A restored group ignores the roster of its backup, which is outdated or belongs to another cluster. */
 const recordKey = ({ status }: Host['replica']): string => `cluster/${status.groupId}`
@@ -42,7 +42,7 @@ export const readRoster = ({ replica }: Host): Roster =>
 
 /** @throws {QuorateError} as `replica.metadata.update` */
 export async function updateRoster(
-  { replica, limits: { deadlineMs } }: Host,
+  { replica, deadlineMs }: Host,
   change: (roster: Roster) => Roster,
 ): Promise<Roster> {
   // Only then does a new node know its group.

@@ -2,11 +2,12 @@
 
 import { once } from 'node:events'
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
-import { createServer, type RequestListener } from 'node:http'
+import type { RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { openOperatorSocket } from '@quorate/server/internal'
+import { createStandIn } from '@quorate/test-support/stand-in'
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
@@ -27,7 +28,7 @@ test.after(async () => {
 
 /** Starts a web server that stands in for a node, or for a proxy in front of one. */
 async function openProxy(respond: RequestListener) {
-  const server = createServer((request, response) =>
+  const server = createStandIn((request, response) =>
     respond(request, response.setHeader('content-type', 'application/vnd.quorate.backup')),
   )
   await once(server.listen(0, '127.0.0.1'), 'listening')

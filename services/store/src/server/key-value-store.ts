@@ -163,7 +163,7 @@ export class KeyValueStore {
    */
   #submit<Result>(isLarge: boolean, submit: () => Promise<Result>): Promise<Result> {
     if (!isLarge) return submit()
-    const endMs = performance.now() + this.node.limits.deadlineMs
+    const endMs = performance.now() + this.node.deadlineMs
     const result = this.#large.then(() => {
       if (performance.now() < endMs) return submit()
       throw new QuorateError('Overloaded', 'Too many large commands wait at this node. Try again later', {

@@ -14,6 +14,9 @@ import { type Exchange, type Message, NoResponse, type Reply, type Transport } f
 /** Content type of the response to `GET /backup`. */
 export const backupType = 'application/vnd.quorate.backup'
 
+/** The header `Quorate-Node` of a node that still replays its log. */
+const replayingNodeid = '0'
+
 export class HttpChannel implements Channel {
   heardAtMs = 0
   isBalanced = false
@@ -66,16 +69,18 @@ export class HttpChannel implements Channel {
     }
     const reply = await exchange.reply
     if (reply instanceof NoResponse) return attempt.settle(reply)
-    if (reply.type === backupType || reply.type.startsWith('text/event-stream'))
-      return attempt.startStream(this.#url, reply.parts)
+    const isStream = reply.type === backupType || reply.type.startsWith('text/event-stream')
+    if (isStream && reply.nodeid !== undefined) return attempt.startStream(this.#url, reply.parts)
     const read = await this.#read(reply, () => attempt.noteProgress())
     // After an abort, the text may be incomplete.
     attempt.settle(abortion ?? read)
   }
 
   #read({ status, type, nodeid, readText }: Reply, onPart: () => void): Promise<NodeResponse | NoResponse> {
-    this.#nodeid ??= nodeid
-    this.isBalanced ||= nodeid !== undefined && nodeid !== this.#nodeid
+    if (nodeid !== undefined && nodeid !== replayingNodeid) {
+      this.#nodeid ??= nodeid
+      this.isBalanced ||= nodeid !== this.#nodeid
+    }
     const hear = (): void => {
       if (nodeid !== undefined || !isUnavailable(status)) this.heardAtMs = performance.now()
       onPart()

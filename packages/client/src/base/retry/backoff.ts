@@ -6,6 +6,12 @@ export interface Backoff {
   readonly msMax: number
 }
 
+/** The pause after each round. Nodes that only point elsewhere are healthy, so a search stays fast. */
+export const backoffs: Readonly<Record<'failing' | 'searching', Backoff>> = {
+  failing: { firstMs: 50, msMax: 1_000 },
+  searching: { firstMs: 50, msMax: 200 },
+}
+
 /** Returns the pause after this many failures in a row, starting at 1. */
 export const backoffMs = ({ firstMs, msMax }: Backoff, failures: number): number =>
   Math.min(firstMs * 2 ** (failures - 1), msMax)

@@ -6,7 +6,7 @@ import type { Node } from '../channels/node.ts'
 import { NoResponse } from '../channels/transport.ts'
 import { decideOutcome, failureOf, hasResult, isFromNode, isUnavailable } from '../errors.ts'
 import type { NodeResponse, Outcome } from '../request.ts'
-import { type Backoff, backoffMs } from './backoff.ts'
+import { backoffMs, backoffs } from './backoff.ts'
 import { following, type Policy, type Reaction, type Route } from './policies.ts'
 import { isStalled, noStall, type Stall, type StallSign, updateStall } from './stall.ts'
 
@@ -29,6 +29,8 @@ export interface RetryState {
   readonly outcome: Outcome
   readonly route: Route
   readonly stall: Stall
+  /** The first URL at which a renewal was overdue. The client leaves it only if another URL serves the renewal (C2.4). */
+  readonly suspect: Node | null
   /** `renewed` from a renewal of the credentials until the next decision. A second one would not help. */
   readonly credentials: 'kept' | 'renewed'
   readonly numbering: 'first' | 'renumbered'
@@ -68,12 +70,6 @@ export type Decision = { readonly state: RetryState } & (
   | { readonly action: 'give-up'; readonly leavesNode: boolean; readonly response: NodeResponse | null }
 )
 
-/** The pause after each round. Nodes that only point elsewhere are healthy, so a search stays fast. */
-const backoffs: Readonly<Record<'failing' | 'searching', Backoff>> = {
-  failing: { firstMs: 50, msMax: 1_000 },
-  searching: { firstMs: 50, msMax: 200 },
-}
-
 /** A search makes at least this many attempts. Behind a balancer, several of them may reach the same node. */
 const searchAttemptsMin = 6
 
@@ -87,6 +83,7 @@ export function startCall(terms: CallTerms): RetryState {
     outcome: terms.idempotency === 'key' ? 'unknown' : 'unapplied',
     route: terms.policy.firstRoute,
     stall: noStall,
+    suspect: null,
     credentials: 'kept',
     numbering: 'first',
     failures: 0,
@@ -174,8 +171,13 @@ function moveOn(
   rejection: NodeResponse | null,
   nowMs: number,
 ): Decision {
-  const state = recordFailure(before, result, rejection !== null, nowMs)
-  const leavesNode = rejection === null
+  const { node, reply } = result
+  // All nodes may be slow. Leaving would then abandon the client's waiting commands at each renewal, before any can commit.
+  const isOverdue =
+    before.terms.policy.kind === 'renewal' && reply instanceof Silence && before.route.name !== 'pinned'
+  const alone: RetryState = { ...before, route: { name: 'searching', node }, suspect: before.suspect ?? node }
+  const state = recordFailure(isOverdue ? alone : before, result, rejection !== null, nowMs)
+  const leavesNode = rejection === null && !isOverdue
   if (isOver(state, result, nowMs))
     return { action: 'give-up', state, leavesNode, response: rejection ?? findForeignError(state, result) }
   return { action: 'move-on', state, leavesNode, pauseMs: choosePauseMs(state, result) }

@@ -6,9 +6,6 @@ import { NoResponse } from '../channels/transport.ts'
 import { hasResult } from '../errors.ts'
 import type { NodeResponse } from '../request.ts'
 
-/** A call keeps waiting for this many silent attempts. */
-const silentMax = 4
-
 export interface EndedAttempt {
   readonly node: Node
   readonly attempt: Attempt
@@ -25,7 +22,10 @@ export class LateResults {
   readonly #attempts: Attempt[] = []
 
   add({ node, attempt }: EndedAttempt): void {
-    if (this.#attempts.push(attempt) > silentMax) this.#attempts.shift()?.abort('the call has moved on')
+    // A call without a deadline must not collect attempts for ever.
+    while (this.#attempts[0] !== undefined && isOverdue(this.#attempts[0]))
+      this.#attempts.shift()?.abort('the call has moved on')
+    this.#attempts.push(attempt)
     void attempt.outcome.then((reply) => {
       if (!(reply instanceof NoResponse) && hasResult(reply)) this.#resolve({ node, attempt, reply })
     })
@@ -35,3 +35,6 @@ export class LateResults {
     for (const attempt of this.#attempts) attempt.abort('the call has ended')
   }
 }
+
+const isOverdue = ({ sentAtMs, request, timeouts }: Attempt): boolean =>
+  performance.now() > sentAtMs + (request.call?.holdMs ?? 0) + timeouts.limitMs

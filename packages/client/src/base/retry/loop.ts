@@ -185,7 +185,9 @@ export class RetryLoop {
   }
 
   #finish({ node, attempt, reply }: EndedAttempt): FinalResponse {
-    const { outcome } = this.#state
+    const { outcome, suspect } = this.#state
+    if (suspect !== null && suspect !== node)
+      this.#nodes.leave(suspect, 'another node has renewed a lease sooner')
     // With the spread first, this line would take a tenth of the client's CPU time.
     return {
       node,

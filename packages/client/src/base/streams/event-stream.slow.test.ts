@@ -1,12 +1,11 @@
 // Tests which events a client receives from a stream.
 
-import { createServer } from 'node:http'
 import { text } from 'node:stream/consumers'
+import { createStandIn, listen } from '@quorate/test-support/stand-in'
 import { test } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
 import { Nodes } from '../nodes.ts'
 import type { Request } from '../request.ts'
-import { listen } from '../stand-in.test-support.ts'
 import { type FollowOptions, follow } from './event-stream.ts'
 
 const eventText = (name: string, data: unknown): string => `event: ${name}\ndata: ${JSON.stringify(data)}\n\n`
@@ -21,7 +20,7 @@ async function* followRoot(nodes: Nodes, signal: AbortSignal, options?: FollowOp
 
 test('an event may contain line separators, which JSON does not escape', async () => {
   const data = { value: 'a\u2028b\u2029c\r\nd' }
-  const server = createServer((_, response) => {
+  const server = createStandIn((_, response) => {
     response.writeHead(200, { 'content-type': 'text/event-stream' })
     response.write(eventText('first', data) + eventText('second', {}))
   })
@@ -35,7 +34,7 @@ test('an event may contain line separators, which JSON does not escape', async (
 })
 
 test("if the signal fires after the stream has ended, the client throws the signal's reason", async () => {
-  const server = createServer((_, response) => {
+  const server = createStandIn((_, response) => {
     response.writeHead(200, { 'content-type': 'text/event-stream' }).end(eventText('last', {}))
   })
   const nodes = new Nodes([await listen(server)], { responseTimeoutMs: 60_000 })
@@ -50,7 +49,7 @@ test("if the signal fires after the stream has ended, the client throws the sign
 
 test('a client that has had a stream waits for its node, however long it is away', async () => {
   let requests = 0
-  const server = createServer((_, response) => {
+  const server = createStandIn((_, response) => {
     requests += 1
     if (requests === 2 || requests === 3) response.destroy()
     else response.writeHead(200, { 'content-type': 'text/event-stream' }).end(eventText(`${requests}`, {}))
@@ -67,14 +66,14 @@ test('a client that has had a stream waits for its node, however long it is away
 
 test('a refused stream is opened on another node, but other requests stay with the first node', async () => {
   const rejection = { error: { code: 'too-many-streams', message: '' } }
-  const full = createServer(
+  const full = createStandIn(
     (_, response) => void response.writeHead(429, { 'quorate-node': 1 }).end(JSON.stringify(rejection)),
   )
   /** Has no majority, and says so in each stream. */
-  const cutOff = createServer((_, response) => {
+  const cutOff = createStandIn((_, response) => {
     response.writeHead(200, { 'content-type': 'text/event-stream' }).end(eventText('no-quorum', {}))
   })
-  const free = createServer((_, response) => {
+  const free = createStandIn((_, response) => {
     response.writeHead(200, { 'content-type': 'text/event-stream' }).write(eventText('current', {}))
   })
   const servers = [full, cutOff, free]
@@ -96,7 +95,7 @@ test('a refused stream is opened on another node, but other requests stay with t
 })
 
 test('each stream gets a new request, which can name the id of the last event', async () => {
-  const server = createServer(async (request, response) => {
+  const server = createStandIn(async (request, response) => {
     const id = Number(JSON.parse(await text(request)).id) + 1
     const data = JSON.stringify([request.method, request.headers['content-type']])
     response.writeHead(200, { 'content-type': 'text/event-stream; charset=utf-8' })
@@ -118,13 +117,13 @@ test('each stream gets a new request, which can name the id of the last event', 
 test('the other nodes are asked only after a rejection that they may not share', async () => {
   let code = ''
   const servers = [
-    createServer(
+    createStandIn(
       (_, response) =>
         void response
           .writeHead(410, { 'quorate-node': 1 })
           .end(JSON.stringify({ error: { code, message: '' } })),
     ),
-    createServer((_, response) => {
+    createStandIn((_, response) => {
       response.writeHead(200, { 'content-type': 'text/event-stream' }).write(eventText('resumed', null))
     }),
   ]
@@ -145,7 +144,7 @@ test('the other nodes are asked only after a rejection that they may not share',
 
 test('a stream that falls silent is opened again', async () => {
   let requests = 0
-  const server = createServer((_, response) => {
+  const server = createStandIn((_, response) => {
     response.writeHead(200, { 'content-type': 'text/event-stream' }).write(eventText('count', ++requests))
   })
   const nodes = new Nodes([await listen(server)], { responseTimeoutMs: 60_000, silenceMs: 50 })
@@ -155,7 +154,7 @@ test('a stream that falls silent is opened again', async () => {
 })
 
 test('while no node has a majority, streams are opened less and less often', async () => {
-  const server = createServer((_, response) => {
+  const server = createStandIn((_, response) => {
     response.writeHead(200, { 'content-type': 'text/event-stream' }).write(eventText('no-quorum', {}))
   })
   const nodes = new Nodes([await listen(server)], { responseTimeoutMs: 60_000 })

@@ -2,12 +2,12 @@
 
 import { createServer } from 'node:http'
 import { collectGarbage } from '@quorate/test-support/collect-garbage'
+import { listen } from '@quorate/test-support/stand-in'
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
 import { equal, is } from 'uvu/assert'
 import { connect } from '../../connect.ts'
 import type { ServiceTypes } from '../calls.ts'
-import { listen } from '../stand-in.test-support.ts'
 import type { Change } from './watches.ts'
 
 interface Types extends ServiceTypes {

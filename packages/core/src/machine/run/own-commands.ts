@@ -2,7 +2,7 @@
 // checked: a malformed value in the state would stop every replica later (R14.10).
 
 import { nodeidsProblem } from '../../check-options.ts'
-import { badOption } from '../../errors.ts'
+import { badOption, Rejection } from '../../errors.ts'
 import type { Process } from '../../model/identity.ts'
 import { type CronTimes, timesPerSearch } from '../cron/cron.ts'
 import { encode } from '../data/encode.ts'
@@ -15,7 +15,7 @@ import {
   type Settlement,
 } from '../effects/effects.ts'
 import { checkLabels } from '../effects/labels.ts'
-import type { MetadataChange } from '../state/metadata.ts'
+import { type MetadataChange, metadataConflict } from '../state/metadata.ts'
 import { type DrainOrder, type ProcessReport, waitMsMax } from '../state/nodes.ts'
 import type { EntryContext } from './context.ts'
 import type { ReducerFunction } from './machine-functions.ts'
@@ -51,7 +51,9 @@ export const ownCommands: ReadonlyMap<string, ReducerFunction> = new Map(
     },
     $metadata(_: unknown, { key, before, after }: MetadataChange, { metadata }: EntryContext) {
       check(typeof key === 'string' && (after === null || isJson(after)))
-      return metadata.change({ key, before, after })
+      const outcome = metadata.change({ key, before, after })
+      if (outcome === 'conflict') throw new Rejection(metadataConflict)
+      return outcome
     },
     $cron(_: unknown, found: readonly CronTimes[], { timers }: EntryContext) {
       for (const times of found) {

@@ -20,10 +20,14 @@ export interface CallOptions {
   readonly signal?: AbortSignal | undefined
 }
 
-/** The argument of `replica.with`. */
-export interface SubmitOptions extends CallOptions {
+/** The options of a call that submits one command. */
+export interface OnceOptions extends CallOptions {
   /** Key of one command, for which a remote client may ask more than once. Reads ignore it. */
   readonly idempotency?: Idempotency | undefined
+}
+
+/** The argument of `replica.with`. */
+export interface SubmitOptions extends OnceOptions {
   /** The client for which the commands are submitted. Reducers get it as `ctx.caller`. Reads ignore it. */
   readonly caller?: Caller | undefined
   /**
@@ -87,6 +91,14 @@ export function checkCallOptions(call: CallOptions, known: readonly string[] = c
   const { deadlineMs } = call
   if (deadlineMs !== undefined && !(typeof deadlineMs === 'number' && deadlineMs >= 0))
     bad(`deadlineMs must be a number of milliseconds, at least 0 (got ${inspect(deadlineMs)})`)
+}
+
+const onceNames = namesOf<OnceOptions>({ deadlineMs: true, signal: true, idempotency: true })
+
+/** @param further names of the call's other options */
+export function checkOnceOptions(call: OnceOptions, further: readonly string[] = []): void {
+  checkCallOptions(call, [...onceNames, ...further])
+  if (call.idempotency !== undefined) checkIdempotency(Object(call.idempotency))
 }
 
 const submitNames = namesOf<SubmitOptions>({

@@ -1,16 +1,16 @@
 // `replica.metadata`: reads and changes the records of machine/state/metadata.ts.
 
-import { badOption, QuorateError } from '../../errors.ts'
+import { badOption, QuorateError, Rejection } from '../../errors.ts'
 import { frozenCopy } from '../../machine/data/frozen-copy.ts'
-import { type MetadataChange, type MetadataOutcome, metadataLengthMax } from '../../machine/state/metadata.ts'
+import { type MetadataChange, metadataConflict, metadataLengthMax } from '../../machine/state/metadata.ts'
 import type { Clock } from '../../ports/clock.ts'
-import { type CallOptions, checkSignalOption } from './call-options.ts'
+import { type CallOptions, checkSignalOption, type OnceOptions } from './call-options.ts'
 
 interface MetadataOptions {
   readonly clock: Clock
   encoded(): ReadonlyMap<string, string>
   barrier(call: CallOptions): Promise<void>
-  submit(command: '$metadata', change: MetadataChange, call: CallOptions): Promise<unknown>
+  submit(command: '$metadata', change: MetadataChange, call: OnceOptions): Promise<unknown>
 }
 
 /**
@@ -46,6 +46,9 @@ export class Metadata {
    * Replaces a record atomically by the result of `change`, and returns this result. `undefined` stands for a record
    * that does not exist. If another replica changes the record meanwhile, `change` is called again.
    *
+   * With `idempotency`, only the first copy of a call changes the record, so give it a `fingerprint`. Later copies still return
+   * the result of their own `change`.
+   *
    * ```ts
    * await replica.metadata.update('owner', (owner) => owner ?? 'ann')
    * ```
@@ -53,24 +56,30 @@ export class Metadata {
    * @throws {QuorateError} `NoQuorum`, `DeadlineExceeded`, `Aborted`; `MetadataFull`: the records would exceed their limit
    * @throws any error of `change`. The record then stays as it is
    */
-  async update<T>(key: string, change: (value: unknown) => T, call: CallOptions = {}): Promise<T> {
+  async update<T>(key: string, change: (value: unknown) => T, call: OnceOptions = {}): Promise<T> {
     if (typeof key !== 'string') badOption('replica.metadata.update: the key must be a string')
     checkSignalOption(call)
     const { clock, encoded, barrier, submit } = this.#options
     const beganMs = clock.monotonicMs()
-    const rest = (): CallOptions => ({
-      ...call,
+    const { idempotency, ...limits } = call
+    const rest = (): OnceOptions => ({
+      ...limits,
       deadlineMs: call.deadlineMs && Math.max(0, call.deadlineMs - (clock.monotonicMs() - beganMs)),
+      idempotency: idempotency && { ...idempotency, retryOn: metadataConflict },
     })
-    await barrier(call)
+    await barrier(limits)
     for (;;) {
       const before = encoded().get(key) ?? null
       const value = change(this.records.get(key))
       const after = JSON.stringify(value) ?? null
-      if (after === before) return value
-      const outcome = (await submit('$metadata', { key, before, after }, rest())) as MetadataOutcome
-      if (outcome === 'done') return value
-      if (outcome === 'full') throw full(key)
+      // The group must learn of a key even if nothing changes, because a later copy may find another record.
+      if (after === before && idempotency === undefined) return value
+      try {
+        if ((await submit('$metadata', { key, before, after }, rest())) === 'full') throw full(key)
+        return value
+      } catch (error) {
+        if (!(error instanceof Rejection && error.code === metadataConflict)) throw error
+      }
     }
   }
 }

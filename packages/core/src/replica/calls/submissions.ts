@@ -6,7 +6,7 @@ import { TransientMap } from '@quorate/lease/internal'
 import { type Outcome, QuorateError } from '../../errors.ts'
 import type { ParsedCommand } from '../../machine/history/machine-view.ts'
 import { withCaller } from '../../machine/run/caller.ts'
-import { digestCommand, encodeCommand, encodeVariants } from '../../machine/run/commands.ts'
+import { digestCommand, encodeVariants } from '../../machine/run/commands.ts'
 import type { CommandOutcome } from '../../machine/run/responses.ts'
 import { type KeyedInput, keyedCommand, rejectionError } from '../../machine/state/idempotency.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -20,8 +20,8 @@ import {
   withCommandName,
 } from './call-errors.ts'
 import {
-  type CallOptions,
   type GiveUpReason,
+  type OnceOptions,
   onGiveUp,
   type SubmitOptions,
   throwIfAborted,
@@ -124,12 +124,13 @@ export class Submissions {
   }
 
   /** Submits a command of Quorate itself, for which the limits do not apply. */
-  submitOwn(name: string, input: unknown, call: CallOptions = {}): Promise<unknown> {
+  submitOwn(name: string, input: unknown, call: OnceOptions = {}): Promise<unknown> {
     return new Promise((resolve, reject) => {
+      const variants = [{ input }]
       const submission = submissionOf(
         name,
         null,
-        this.#checkSize(name, encodeCommand(name, input)),
+        this.#prepare({ name, given: input, variants }, call),
         resolve,
         reject,
       )
@@ -211,7 +212,10 @@ export class Submissions {
   }
 
   /** Encodes the command with its idempotency key and its caller, if it has them. */
-  #prepare({ name, given, variants }: ParsedCommand, { idempotency, caller }: SubmitOptions): Uint8Array {
+  #prepare(
+    { name, given, variants }: Omit<ParsedCommand, 'rejection'>,
+    { idempotency, caller }: SubmitOptions,
+  ): Uint8Array {
     if (idempotency === undefined)
       return this.#checkSize(name, encodeVariants(...withCaller(name, variants, caller)))
     const {

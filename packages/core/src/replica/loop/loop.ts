@@ -170,6 +170,12 @@ export class Loop {
   replicated: ReplicatedState
   /** `null` if there is no storage. */
   compaction: Compaction | null
+  /** See `Replica.commitMs`. */
+  commitMs = 0
+  /** The entry that is timed for `commitMs`, and when it was appended. */
+  #measured: { readonly index: Index; readonly sinceMs: number } | null = null
+  /** The end of the log after the last input. Only a later entry has just arrived. */
+  #lastSeen: Index = 0
   /** Result of applying the stored log; `null` once it was reported. */
   #replayed: Replayed | null
   /** Reported at the first view, when the application has added its listeners. */
@@ -334,9 +340,24 @@ export class Loop {
       this.#busy = false
     }
     if (this.isPaused) return
+    this.#measureCommit()
     if (this.compaction !== null) this.#trySnapshot(() => this.#compact())
     this.#setTimer()
     if (this.#unflushed && !this.#stopped) this.#ports.wake(true)
+  }
+
+  /** Follows one entry at a time. An entry that waits for a round says nothing about the speed of an epoch. */
+  #measureCommit(): void {
+    const { active, log, nowMs } = this.engine.state
+    const { index } = this.replicated
+    if (!active) this.#measured = null
+    else if (this.#measured !== null && index >= this.#measured.index) {
+      this.commitMs = nowMs - this.#measured.sinceMs
+      this.#measured = null
+    }
+    if (active && log.last > Math.max(index, this.#lastSeen))
+      this.#measured ??= { index: log.last, sinceMs: nowMs }
+    this.#lastSeen = log.last
   }
 
   #perform(outputs: readonly Output[]): void {

@@ -2,17 +2,23 @@
 // worker of each replica acts on that. This file has the calls that start and end a drain, and wait for it.
 
 import { inspect } from 'node:util'
-import { checkChoice, namesOf } from '../../check-options.ts'
+import { checkChoice } from '../../check-options.ts'
 import { badOption, QuorateError } from '../../errors.ts'
 import { type Effects, isReserved } from '../../machine/effects/effects.ts'
 import type { DrainEnd, DrainOrder } from '../../machine/state/nodes.ts'
 import type { Process } from '../../model/identity.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { copyOf, givenUp } from '../calls/call-errors.ts'
-import { type CallOptions, checkCallOptions, onGiveUp, throwIfAborted } from '../calls/call-options.ts'
+import {
+  type CallOptions,
+  checkOnceOptions,
+  type OnceOptions,
+  onGiveUp,
+  throwIfAborted,
+} from '../calls/call-options.ts'
 
 /** Options of `replica.resume`. */
-export interface ResumeOptions extends CallOptions {
+export interface ResumeOptions extends OnceOptions {
   /** Id of the node. Default: the node of this replica. */
   readonly nodeid?: number | undefined
 }
@@ -45,15 +51,12 @@ interface DrainsOptions {
   effects(): Effects
   self(): Process
   voters(): readonly number[]
-  submit(command: '$drain', order: DrainOrder, call: CallOptions): Promise<unknown>
+  submit(command: '$drain', order: DrainOrder, call: OnceOptions): Promise<unknown>
   /** Called when this replica starts or ceases to drain, or when the end of its drain changes. */
   changed(until: DrainEnd | null): void
   /** Resolves when the effects that this process performs now have ended. */
   finished(): Promise<void>
 }
-
-const resumeNames = namesOf<ResumeOptions>({ nodeid: true, deadlineMs: true, signal: true })
-const drainNames = [...resumeNames, 'until', 'wait']
 
 export class Drains {
   /** Whether this process drains because it is about to end. The group may not know that yet. */
@@ -82,7 +85,7 @@ export class Drains {
   }
 
   async drain(options: DrainOptions): Promise<void> {
-    checkCallOptions(options, drainNames)
+    checkOnceOptions(options, ['nodeid', 'until', 'wait'])
     const { self, finished } = this.#options
     const { nodeid = self().nodeid, until = 'resume', wait = true, ...call } = options
     checkChoice('replica.drain: until', until, ['resume', 'restart'])
@@ -104,7 +107,7 @@ export class Drains {
   }
 
   async resume(options: ResumeOptions): Promise<void> {
-    checkCallOptions(options, resumeNames)
+    checkOnceOptions(options, ['nodeid'])
     const { nodeid = this.#options.self().nodeid, ...call } = options
     this.#checkCall('replica.resume', nodeid, call)
     await this.#options.submit('$drain', { nodeid, isDraining: false }, call)

@@ -169,7 +169,7 @@ async function allowOwnPages(app: FastifyInstance, names: OwnNames): Promise<voi
   await app.register(cors, {
     origin: (origin, callback) => callback(null, isOwnPage(origin, names)),
     methods: ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE'],
-    // Clients tell a node's errors from those of a proxy by this header.
+    // Clients tell a node's responses from those of a proxy by this header.
     exposedHeaders: ['quorate-node'],
     // Browsers repeat the preflight request after this time, in seconds.
     maxAge: 600,

@@ -1,6 +1,6 @@
 // The certificate authority of a group. It is a record of the replicas' metadata, so each node can certify itself.
 
-import type { Replica } from '@quorate/core'
+import type { OnceOptions, Replica } from '@quorate/core'
 import type { Certified } from './certificates.ts'
 
 const recordKey = 'tls/ca'
@@ -14,21 +14,20 @@ export const findCa = ({ metadata }: Host): Certified | undefined =>
 /** Creations in flight. Concurrent requests share one, because many concurrent creations would block the node. */
 const creations = new WeakMap<Host, Promise<Certified>>()
 
-/** Creates the CA unless this replica knows one. Returns the group's CA. */
-export async function ensureCa(host: Host, deadlineMs: number): Promise<Certified> {
-  const known = findCa(host) ?? creations.get(host)
-  if (known !== undefined) return known
-  const creation = addCa(host, deadlineMs).finally(() => creations.delete(host))
-  creations.set(host, creation)
-  return creation
+/** Creates the CA unless the group has one. Returns the group's CA. */
+export async function ensureCa(host: Host, call: OnceOptions): Promise<Certified> {
+  if (!creations.has(host))
+    creations.set(
+      host,
+      loadCertificates()
+        .then(({ createCa }) => createCa())
+        .finally(() => creations.delete(host)),
+    )
+  const created = await creations.get(host)
+  return host.metadata.update(recordKey, (old) => (old ?? created) as Certified, call)
 }
 
-async function addCa({ metadata }: Host, deadlineMs: number): Promise<Certified> {
-  const created = await (await loadCertificates()).createCa()
-  return metadata.update(recordKey, (old) => (old ?? created) as Certified, { deadlineMs })
-}
-
-export const deleteCa = ({ metadata }: Host, deadlineMs: number): Promise<undefined> =>
-  metadata.update(recordKey, () => undefined, { deadlineMs })
+export const deleteCa = ({ metadata }: Host, call: OnceOptions): Promise<undefined> =>
+  metadata.update(recordKey, () => undefined, call)
 
 export const loadCertificates = (): Promise<typeof import('./certificates.ts')> => import('./certificates.ts')

@@ -8,7 +8,7 @@ import type { Log } from '../../overload/log-limits.ts'
 import { phrase } from '../../service/cli-name.ts'
 import { strict } from '../../service/schemas.ts'
 import type { ServiceNode } from '../../service/service-node.ts'
-import { define, nodeid, operatorCommand } from '../define.ts'
+import { define, nodeid, once } from '../define.ts'
 import { findDrain } from '../status/maintenance.ts'
 import { drain } from '../status/schemas.ts'
 
@@ -42,25 +42,27 @@ export const getDrain = define.query({
 
 export const drainCommands = {
   drain: define.command({
-    ...operatorCommand,
+    role: 'operator',
     ...schemas,
     summary: 'Drains a node until it is resumed: it takes no new work, and finishes what it does',
     audit: ['node'],
-    async run({ node: nodeid }, { node }) {
+    async run({ node: nodeid }, call) {
+      const { node } = call
       await readKnown(node, nodeid)
-      await node.replica.drain({ nodeid, wait: false, deadlineMs: node.limits.deadlineMs })
+      await node.replica.drain({ nodeid, wait: false, ...once(call) })
       return showDrain(node, nodeid)
     },
   }),
 
   resume: define.command({
-    ...operatorCommand,
+    role: 'operator',
     ...schemas,
     summary: 'Resumes a node, so that it takes work again',
     audit: ['node'],
-    async run({ node: nodeid }, { node }) {
+    async run({ node: nodeid }, call) {
+      const { node } = call
       await readKnown(node, nodeid)
-      await node.replica.resume({ nodeid, deadlineMs: node.limits.deadlineMs })
+      await node.replica.resume({ nodeid, ...once(call) })
       return showDrain(node, nodeid)
     },
   }),

@@ -1,18 +1,19 @@
 // The operations that hold and release the switch of an upgrade (R5.49).
 
 import { z } from 'zod'
-import { define, operatorCommand } from '../define.ts'
+import { define, once } from '../define.ts'
 import { showUpgrade } from '../status/maintenance.ts'
 import { upgrade } from '../status/schemas.ts'
 
 const defineCommand = (method: 'holdUpgrades' | 'releaseUpgrades', summary: string) =>
   define.command({
-    ...operatorCommand,
+    role: 'operator',
     summary,
     input: z.void(),
     result: upgrade,
-    async run(_, { node }) {
-      await node.replica[method]({ deadlineMs: node.limits.deadlineMs })
+    async run(_, call) {
+      const { node } = call
+      await node.replica[method](once(call))
       return showUpgrade(node.replica)
     },
   })

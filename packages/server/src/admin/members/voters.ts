@@ -47,7 +47,7 @@ export const changeVotersCommand = define.command({
  * @throws {RequestError} `rejected`, `bad-request`
  */
 export async function changeVoters(
-  { replica, limits: { deadlineMs } }: Pick<ServiceNode, 'replica' | 'limits'>,
+  { replica, deadlineMs }: Pick<ServiceNode, 'replica' | 'deadlineMs'>,
   { add = [], remove = [], dryRun = false }: Pick<ChangeVotersOptions, 'add' | 'remove' | 'dryRun'>,
 ): Promise<VotersResponse> {
   const change = (dryRun: boolean) => replica.changeVoters({ add, remove, dryRun, deadlineMs }).catch(fail)

@@ -5,7 +5,7 @@ import { z } from 'zod'
 import { RequestError } from '../../errors.ts'
 import type { Call } from '../../service/call.ts'
 import { strict } from '../../service/schemas.ts'
-import { define, nodeid, operatorCommand, readCurrent } from '../define.ts'
+import { define, nodeid, once, readCurrent } from '../define.ts'
 
 const value = z
   .union([z.number(), z.boolean(), z.string()])
@@ -91,7 +91,7 @@ export const settingQueries = {
 
 export const settingCommands = {
   setSetting: define.command({
-    ...operatorCommand,
+    role: 'operator',
     summary: 'Changes a setting of the group, or of this node until its Corosync restarts',
     audit: ['name', 'value'],
     input: target.extend({
@@ -104,7 +104,7 @@ export const settingCommands = {
   }),
 
   unsetSetting: define.command({
-    ...operatorCommand,
+    role: 'operator',
     summary: 'Restores the default of a setting',
     audit: ['name'],
     input: target,
@@ -115,9 +115,11 @@ export const settingCommands = {
 
 function changeSetting(
   { name, value, node: meant }: z.output<typeof target> & { readonly value?: SettingValue },
-  { node, identity }: Call,
+  call: Call,
 ): Promise<Setting> {
-  if (meant === undefined || meant === node.nodeid) return node.settings.change(name, value, identity.name)
+  const { node, identity } = call
+  if (meant === undefined || meant === node.nodeid)
+    return node.settings.change(name, value, identity.name, once(call))
   // A client that fails over, or a load balancer, can deliver a request to any node.
   const message = `This change is for node ${meant}, but node ${node.nodeid} received it. Send it to node ${meant}`
   throw new RequestError(409, 'wrong-node', message)

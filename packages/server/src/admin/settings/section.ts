@@ -4,7 +4,7 @@ import { inspect } from 'node:util'
 import type { Setting, SettingValue } from '@quorate/client'
 import type { ConfigProblem } from '@quorate/cmap-config'
 import type { LocalMap } from '@quorate/cmap-config/internal'
-import type { Replica } from '@quorate/core'
+import type { OnceOptions, Replica } from '@quorate/core'
 import { RequestError } from '../../errors.ts'
 import type { Log } from '../../overload/log-limits.ts'
 
@@ -13,8 +13,6 @@ export interface SettingsHost {
   readonly replica: Replica
   readonly map: LocalMap
   readonly log: Log | null
-  /** Returns how long a change may wait for the group, in milliseconds. */
-  deadlineMs(): number
   /** Writes an event to this node's log and timeline. */
   record(level: 'info' | 'warn', message: string, facts: Readonly<Record<string, SettingValue | null>>): void
 }
@@ -32,9 +30,10 @@ export interface Section {
    *
    * @param value `undefined` restores the default
    * @param by name of the identity
+   * @param call applies only to a setting of the group
    * @throws {RequestError} `bad-request`: the value is rejected
    */
-  change(name: string, value: SettingValue | undefined, by: string): Promise<void>
+  change(name: string, value: SettingValue | undefined, by: string, call: OnceOptions): Promise<void>
   close(): unknown
 }
 

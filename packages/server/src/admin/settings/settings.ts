@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type { Setting, SettingValue } from '@quorate/client'
 import { type ConfigProblem, type LiveConfig, liveConfig, tuneReplica } from '@quorate/cmap-config'
 import { describeProblems, type GroupSection } from '@quorate/cmap-config/internal'
-import { QuorateError } from '@quorate/core'
+import { type OnceOptions, QuorateError } from '@quorate/core'
 import leven from 'leven'
 import type { z } from 'zod'
 import { RequestError } from '../../errors.ts'
@@ -168,8 +168,13 @@ export class Settings {
    * @throws {RequestError} `not-found`; `bad-request`: the value is rejected
    * @throws {QuorateError} the setting belongs to the group, which cannot commit
    */
-  async change(name: string, value: SettingValue | undefined, by: string): Promise<Setting> {
-    await this.#findSection(name).change(name, value, by)
+  async change(
+    name: string,
+    value: SettingValue | undefined,
+    by: string,
+    call: OnceOptions = { deadlineMs: this.#host.replica.status.leaseMs },
+  ): Promise<Setting> {
+    await this.#findSection(name).change(name, value, by, call)
     return this.get(name)
   }
 

@@ -11,7 +11,7 @@ import type { Certified } from '../../adapters/tls/certificates.ts'
 import { RequestError } from '../../errors.ts'
 import { strict } from '../../service/schemas.ts'
 import type { ServiceNode } from '../../service/service-node.ts'
-import { define, operatorCommand } from '../define.ts'
+import { define, once, operatorCommand } from '../define.ts'
 import { credentialFields, identityInfo, identityName, readPermissions } from '../tokens/operations.ts'
 
 const enabled = z
@@ -43,15 +43,17 @@ export function caRoute(app: Routes, node: ServiceNode): void {
 /** @param prefixKinds kinds of names to which an identity can be restricted */
 export const tlsCommands = (prefixKinds: readonly string[]) => ({
   enableTls: define.command({
-    ...operatorCommand,
+    role: 'operator',
     summary:
       'Creates a certificate authority unless the group has one. All nodes then offer TLS to the network',
     input: z.void(),
     result: enabled,
-    async run(_, { identity, node, context: { endpoint } }) {
+    async run(_, call) {
+      const { identity, node } = call
+      const { endpoint } = call.context
       checkProven(identity, 'enable TLS')
       await node.barrier()
-      const { cert } = await ensureCa(node.replica, node.limits.deadlineMs)
+      const { cert } = await ensureCa(node.replica, once(call))
       await endpoint.update()
       if (endpoint.problem !== null)
         throw new RequestError(409, 'port-closed', `TLS is enabled. ${endpoint.problem}`, {
@@ -62,14 +64,15 @@ export const tlsCommands = (prefixKinds: readonly string[]) => ({
   }),
 
   disableTls: define.command({
-    ...operatorCommand,
+    role: 'operator',
     summary: 'Deletes the certificate authority. All nodes then listen as they did before it was created',
     input: z.void(),
     result: z.void(),
-    async run(_, { identity, node, context }) {
+    async run(_, call) {
+      const { identity, node, context } = call
       checkProven(identity, 'disable TLS')
       await node.barrier()
-      await deleteCa(node.replica, node.limits.deadlineMs)
+      await deleteCa(node.replica, once(call))
       await context.endpoint.update()
     },
   }),

@@ -237,6 +237,25 @@ test('after the authority is replaced, clients need its new certificate, and kee
   is((await identify(pair))[0], 200)
 })
 
+test('a late copy of enableTls or disableTls changes nothing', async () => {
+  const own = await openCounters({ limits: patientLimits })
+  await using _ = { [Symbol.asyncDispose]: () => own.close() }
+  const token = await own.createToken('root', { role: 'operator' })
+  const submit = async (name: string, key: string): Promise<boolean> => {
+    const headers = { authorization: `Bearer ${token}`, 'idempotency-key': key }
+    is(
+      (await own.node(1).app.inject({ method: 'POST', url: `/commands/admin/${name}`, headers })).statusCode,
+      200,
+    )
+    return findCa(own.node(1).replica) !== undefined
+  }
+  is(await submit('disableTls', 'first'), false)
+  is(await submit('enableTls', 'second'), true)
+  is(await submit('disableTls', 'first'), true)
+  is(await submit('disableTls', 'third'), false)
+  is(await submit('enableTls', 'second'), false)
+})
+
 test.run()
 
 // Every address of 127.0.0.0/8 reaches this host, but only if a node listens on all addresses.
@@ -344,7 +363,7 @@ alone(
       open({ voters, transport: network.node(2) }),
     ])
     await both[0].node.replica.ready()
-    const { cert: ca } = await ensureCa(both[0].node.replica, 60_000)
+    const { cert: ca } = await ensureCa(both[0].node.replica, { deadlineMs: 60_000 })
     await Promise.all(both.map(({ node }) => node.close()))
     const advertise = 'https://counter.example:444/below'
     const { outer, node } = await open({

@@ -9,7 +9,7 @@ import { identityRoles } from '../../access/rules.ts'
 import { tokenPrefix } from '../../access/tokens.ts'
 import { RequestError } from '../../errors.ts'
 import { strict } from '../../service/schemas.ts'
-import { define, operatorCommand, readCurrent } from '../define.ts'
+import { define, once, operatorCommand, readCurrent } from '../define.ts'
 
 // A colon is not allowed, because it marks the users of a service, as in `user:ann`.
 export const identityName = z
@@ -155,7 +155,7 @@ export const tokenCommands = (prefixKinds: readonly string[]) => ({
   }),
 
   revoke: define.command({
-    ...operatorCommand,
+    role: 'operator',
     summary: 'Revokes the tokens and certificates of an identity, and returns them. Needs a proven identity',
     survivesCredential: true,
     audit: ['identity', 'id'],
@@ -164,9 +164,9 @@ export const tokenCommands = (prefixKinds: readonly string[]) => ({
       id: z.string().max(64).optional().describe('Revokes only this credential'),
     }),
     result: identityInfo,
-    run({ identity: name, id }, { identity, node }) {
-      checkProven(identity, 'revoke tokens')
-      return node.identities.revoke(name, id)
+    run({ identity: name, id }, call) {
+      checkProven(call.identity, 'revoke tokens')
+      return call.node.identities.revoke(name, id, once(call))
     },
   }),
 

@@ -89,6 +89,10 @@ export type NodeOptions = Pick<ClientOptions, 'urls' | 'token' | 'reloadTls' | '
  */
 export function readNodeOptions(command: AnyCommand): NodeOptions {
   const { url: urls, ca, cert, key, token, tokenFile } = command.opts() as unknown as GivenOptions
+  if (new Set(urls.map((url) => url.startsWith('unix:'))).size > 1)
+    throw new UsageError(
+      `--url must not mix the operator's socket with HTTP (got ${urls.join(' ')}). Give only one kind.`,
+    )
   const isInFile = tokenFile !== undefined && command.getOptionValueSource('token') !== 'cli'
   const readToken = (): string | undefined => {
     const found = isInFile ? readGivenFile(tokenFile).trim() : token

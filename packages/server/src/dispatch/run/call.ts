@@ -1,7 +1,7 @@
 // The calls that the code of queries and commands gets. service/call.ts describes them.
 
 import type { Identity, Page } from '@quorate/client'
-import type { Caller } from '@quorate/core'
+import type { Caller, Idempotency } from '@quorate/core'
 import { QuorateError, Rejection } from '@quorate/core'
 import { Scope } from '../../access/prefixes.ts'
 import { callerOf } from '../../access/users.ts'
@@ -247,20 +247,27 @@ export class CommandCall extends ReadCall implements Call {
     return result
   }
 
+  /** Returns the key by which the group recognizes the copies of this call's command; `undefined` if the call has none. */
+  identify(command: string, retryOn?: string): Idempotency | undefined {
+    const checked = this.#checked
+    return (
+      this.#idempotency && {
+        client: this.identity.name,
+        key: this.#idempotency.key,
+        sequence: this.#idempotency.sequence,
+        notAfterMs: this.#idempotency.notAfterMs,
+        // The request as the client sent it: a schema or the code may add another random value to each copy (C1.5).
+        fingerprint: checked === null ? undefined : [checked.name, command, checked.input.given],
+        retryOn,
+        isOperator: !hasShare(this.identity),
+      }
+    )
+  }
+
   async #submit(name: string, input: unknown, retryOn?: string): Promise<unknown> {
     if (this.#hasFailed) throw new QuorateError('Aborted', 'The call has already failed')
     if (this.isClosed) throw new QuorateError('Aborted', 'The client has disconnected')
-    const checked = this.#checked
-    const idempotency = this.#idempotency && {
-      client: this.identity.name,
-      key: this.#idempotency.key,
-      sequence: this.#idempotency.sequence,
-      notAfterMs: this.#idempotency.notAfterMs,
-      // The request as the client sent it: a schema or the code may add another random value to each copy (C1.5).
-      fingerprint: checked === null ? undefined : [checked.name, name, checked.input.given],
-      retryOn,
-      isOperator: !hasShare(this.identity),
-    }
+    const idempotency = this.identify(name, retryOn)
     // The code of the operation may fail without awaiting this command.
     this.progress = 'in-doubt'
     try {

@@ -30,8 +30,8 @@ interface Fault {
   cause(context: FaultContext): unknown
 }
 
-/** Statuses with which proxies report their own trouble. Cloudflare uses 521. */
-const proxyStatuses = [404, 409, 429, 500, 502, 503, 521]
+/** Statuses with which proxies report their own trouble. Cloudflare uses 521, and a maintenance page may have 200. */
+const proxyStatuses = [200, 404, 409, 429, 500, 502, 503, 521]
 
 const onNode = (cause: (context: FaultContext) => unknown, ms: number): Fault => ({
   target: 'node',

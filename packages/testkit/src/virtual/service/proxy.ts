@@ -5,12 +5,19 @@ import type { Tcp, VirtualSocket } from './tcp.ts'
 
 const requestLine = /^(GET|HEAD|POST|PUT|PATCH|DELETE) \S+ HTTP\/1\.1\r\n/
 
-/** The bodies of a proxy's own errors. Those of some gateways, such as Azure's, look like a node's. */
+/** The bodies of a proxy's own responses. Those of some gateways, such as Azure's, look like a node's. */
 const errorPages = {
   html: { type: 'text/html', body: '<h1>Error</h1>' },
   message: { type: 'application/json', body: '{"message":"Try again later"}' },
   code: { type: 'application/json', body: '{"error":{"code":"TooManyRequests"}}' },
   lookalike: { type: 'application/json', body: '{"error":{"code":"not-found","message":"No route"}}' },
+  outcome: {
+    type: 'application/json',
+    body: '{"error":{"code":"denied","message":"No","outcome":"unapplied"}}',
+  },
+  text: { type: 'text/plain', body: 'ok' },
+  result: { type: 'application/json', body: '{"result":0}' },
+  stream: { type: 'text/event-stream', body: '' },
 }
 
 type ErrorFormat = keyof typeof errorPages

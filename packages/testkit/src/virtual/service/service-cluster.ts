@@ -186,6 +186,12 @@ export class ServiceCluster<M extends Machine = Machine> extends VirtualCluster<
     return this.#ring.stall(ms)
   }
 
+  /** Lets all nodes hear the ring this late, until `repair`. */
+  delayRing(ms: number): void {
+    for (const [nodeid, process] of this.#processes)
+      process.lagMs = ms + (nodeid === this.#options.laggingNode ? lagMs : 0)
+  }
+
   /** Cuts a node off from the others, but not from its clients. Resolves when Corosync has noticed it. */
   async isolate(nodeid: number): Promise<void> {
     await this.stall()
@@ -250,6 +256,7 @@ export class ServiceCluster<M extends Machine = Machine> extends VirtualCluster<
     for (const process of this.#processes.values()) process.continueTransport()
     for (const proxy of [this.balancer, ...this.proxies]) proxy.failure = null
     this.diskDelaysMs.clear()
+    this.delayRing(0)
     await super.repair()
     const isReady = ({ replica: { status } }: OpenNode<M>): boolean =>
       status.primary && status.catchingUp === null
