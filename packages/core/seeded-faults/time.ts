@@ -161,10 +161,17 @@ export const faultsInMachine = {
   },
   'postponed-timers-spin': {
     rule: 'R10.11',
-    fault: 'All postponed timers run in vain each second, and keep every replica busy.',
+    fault: 'Many postponed timers run in vain each second, and keep every replica busy.',
     file: 'machine/state/timers.ts',
-    text: 'Math.min(max, due.length + retriesPerEntryMax)',
-    becomes: 'max',
+    text: 'this.#due.slice(0, place + 1)',
+    becomes: 'this.#due',
+  },
+  'counts-drop-expiries': {
+    rule: 'R10.11',
+    fault: "One user's leases fill the effects, and another user's lease then never expires.",
+    file: 'machine/run/context.ts',
+    text: "this.#phase === 'commands' && size >= countMax",
+    becomes: '!this.#mayPostpone && size >= countMax',
   },
   'absent-voter-loses-limit': {
     rule: 'R10.11',

@@ -35,6 +35,7 @@ import {
   type CommandResponse,
   failedResponse,
   notCalled,
+  RejectedResponse,
   rejectedResponse,
   resultResponse,
 } from './responses.ts'
@@ -103,8 +104,12 @@ export class ApplicationState {
    */
   *apply(commands: CommandSource, context: EntryContext, pacer: Pacer): Steps<readonly CommandResponse[]> {
     const batch: Batch = { commands, context, pacer, responses: [] }
-    for (let place = 0; place < commands.count; )
+    for (let place = 0; place < commands.count; ) {
       place = yield* this.#applyWithOneDraft(batch, place, commands.count)
+      if (batch.responses[place - 1] instanceof RejectedResponse) commands.noteRejection?.(place - 1)
+    }
+    // A command that was undone to run again has left a response, even if the source has dropped it since.
+    batch.responses.length = commands.count
     return batch.responses
   }
 
@@ -276,6 +281,7 @@ export class ApplicationState {
       this.#guarded(() => reducer(draft, commands.input, context)),
       name,
     )
+    context.checkShare(Boolean(commands.freedBytes))
     checkGrowth?.()
     context.endCall()
     return response

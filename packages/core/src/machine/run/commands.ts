@@ -54,6 +54,8 @@ export interface CommandSource extends CallCause {
   readonly input: unknown
   /** Reads the command at `place` into `name`, `input` and the fields of its cause. */
   read(place: number): void
+  /** Called after the command at `place` was rejected. The source may then drop all later commands. */
+  noteRejection?(place: number): void
   /** Returns all commands as `encodeCommand` does, one after the other. */
   encoded(): Uint8Array
 }

@@ -25,7 +25,7 @@ const lateMs = 500
 const countedMs = 500
 /** Once a timer was postponed, no postponed timer runs before the next multiple of this time. */
 const retryMs = 1_000
-/** Maximum number of postponed timers that run in one entry. So at most this many run in vain in each `retryMs`. */
+/** Maximum number of postponed timers that run in one entry. While they all succeed, the next entry continues. */
 const retriesPerEntryMax = 100
 
 /** A function of the machine that waits for its time. */
@@ -299,7 +299,7 @@ export class Timers {
 /** The timers that fire in one entry, as commands. They can cancel and replace each other. */
 export class DueTimers implements CommandSource {
   readonly #timers: Timers
-  readonly #due: readonly Timer[]
+  #due: readonly Timer[]
   readonly #nowMs: number
   readonly #timeOfDay: number
   name: string | null = null
@@ -333,6 +333,11 @@ export class DueTimers implements CommandSource {
     this.isByUser = timer.isByUser
     this.mayPostpone = timer.isByUser && timer.ttlMs === null
     this.freedBytes = next === undefined ? bytes - this.#timers.bytes : 0
+  }
+
+  /** Postponed timers come last, and stop at their first rejection, so that only one runs in vain (R10.11). */
+  noteRejection(place: number): void {
+    if (this.#due[place]?.postponedMs !== null) this.#due = this.#due.slice(0, place + 1)
   }
 
   encoded(): Uint8Array {

@@ -1,7 +1,7 @@
 // The work that a user causes later stays within the users' share (R10.11).
 
 import { test } from 'uvu'
-import { equal, is, ok } from 'uvu/assert'
+import { equal, is, not, ok } from 'uvu/assert'
 import type { EntryBody } from '../../model/entry.ts'
 import { searchCron } from '../cron/cron.ts'
 import { defineMachine } from '../define/define-machine.ts'
@@ -37,6 +37,8 @@ const loads = {
 interface Plan {
   readonly chain: readonly (keyof typeof whens | 'done')[]
   readonly load?: keyof typeof loads
+  /** How often the load is added. Default: once. */
+  readonly times?: number
 }
 
 let calls = 0
@@ -47,7 +49,9 @@ function follow(state: State, plan: Plan, ctx: Context): void {
   const key = ctx.id()
   if (link === undefined) {
     ctx.emit(ctx.dueAt)
-    if (plan.load !== undefined) loads[plan.load](state, `load ${key}`, ctx)
+    const { load, times = 1 } = plan
+    if (load !== undefined)
+      for (let count = 0; count < times; count++) loads[load](state, `load ${key} ${count}`, ctx)
   } else if (link === 'done') {
     ctx.start(key, 'follow', { ...plan, chain })
     ctx.stop(key)
@@ -195,6 +199,28 @@ test("expiries of leases, done, and the timers of other callers do not wait for 
   is(group.finished.length, 3)
 })
 
+testRule(
+  test,
+  'the limits on counts fail no function that cannot be tried again',
+  'counts-drop-expiries',
+  (State) => {
+    const plans = [
+      ['user:ann', ['lease']],
+      ['user:ann', ['lease', 'done']],
+      ['root', ['after']],
+    ] as const
+    for (const load of ['effects', 'timers'] as const)
+      for (const [name, chain] of plans) {
+        const group = new Group({ State })
+        group.start(name, { chain, load }, 30)
+        not.throws(() => group.pass(1_000))
+        is(group.finished.length, 30, `${load} through ${chain}`)
+        // The migration schedules a timer.
+        group.apply(view({ participants: [process(1)], version: 2 }))
+      }
+  },
+)
+
 test('a timer that only replaces itself keeps running while the share is exceeded', () => {
   const group = new Group({ timersMax: 11 })
   group.start('user:ann', { chain: ['after', 'after', 'after'] })
@@ -206,7 +232,7 @@ test('a timer that only replaces itself keeps running while the share is exceede
 
 testRule(
   test,
-  'postponed timers cost 100 calls per second, and delay no other timer',
+  'postponed timers cost one call per second, and delay no other timer',
   'postponed-timers-spin',
   (State) => {
     const group = new Group({ State, timersMax: 1_000, stateBytesMax: 1e9 })
@@ -214,23 +240,53 @@ testRule(
     group.start('user:ann', { chain: ['after'], load: 'effects' }, 250)
     group.pass(1_000)
     calls = 0
-    equal([group.pass(3_000), calls], [3, 300])
+    equal([group.pass(3_000), calls], [3, 3])
     group.start('user:bob', { chain: ['after'] })
     group.pass(1_000)
     equal(group.finished, [6_000])
   },
 )
 
+test('postponed timers all run without a pause once there is room', () => {
+  const group = new Group({ timersMax: 1_000 })
+  group.start('user:ann', { chain: ['after'], load: 'rows' }, 250)
+  group.limitMemory(1)
+  group.pass(1_000)
+  group.limitMemory(1e9)
+  group.pass(1_000)
+  equal([group.finished.length, group.postponed], [250, 0])
+})
+
+test("a user's timer that exceeds the share on its own fails once, however full the share is", () => {
+  for (const load of ['effects', 'timers'] as const)
+    for (const others of [0, 1, 15]) {
+      const what = `${load} beside ${others} others`
+      const group = new Group({ stateBytesMax: 1e9 })
+      group.start('user:bob', { chain: [], load }, others)
+      group.start('user:ann', { chain: ['after'], load, times: 17 })
+      const { replicated } = group
+      const { failures } = replicated.apply(replicated.index + 1, tick(2_000), incarnation(1))
+      equal([failures.length, group.postponed], [1, 0], what)
+
+      group.start('user:ann', { chain: ['after'], load, times: 16 })
+      group.pass(2_000)
+      is(group.postponed, Math.min(others, 1), what)
+      group.free()
+      group.pass(1_000)
+      equal([group.finished.length, group.postponed], [others + 1, 0], what)
+    }
+})
+
 test('postponed timers take turns, keep their due time, and can be cancelled', () => {
   const group = new Group({ timersMax: 1_000, stateBytesMax: 1e9 })
   group.fillEffects()
-  group.start('user:ann', { chain: ['after'], load: 'effects' }, 150)
+  group.start('user:ann', { chain: ['after'], load: 'effects' }, 5)
   group.start('user:bob', { chain: ['after'], load: 'rows' })
   group.limitMemory(1)
   group.pass(1_000)
   group.limitMemory(1e9)
-  group.pass(2_000)
-  equal([group.finished, group.postponed], [[2_000], 150])
+  group.pass(6_000)
+  equal([group.finished, group.postponed], [[2_000], 5])
   group.send(['free', [...group.replicated.timers.inOrder(0)].map(({ key }) => key)])
   is(group.replicated.nextTimerMs, null)
 })
