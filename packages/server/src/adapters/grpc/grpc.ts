@@ -66,7 +66,6 @@ export class GrpcServer {
 
   /** Takes over a connection that speaks HTTP/2. */
   serve(socket: Socket): void {
-    if (this.#options.rpc.served === null) return void socket.destroy()
     // A client whose host has died would otherwise keep its watches for ever.
     socket.setKeepAlive(true, 30_000)
     socket.allowHalfOpen = false

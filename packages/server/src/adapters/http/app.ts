@@ -115,10 +115,6 @@ export async function openApp(node: ServiceNode, options: AppOptions): Promise<H
   const backpressure = new Backpressure(memory)
   const checkConnection = (socket: Socket): void => checkEncrypted(socket, endpoint)
   const shared = { admission, scheduler, memory, backpressure, unreadMs, checkConnection }
-  const rpc = createRpcHost(options)
-  const grpc = new GrpcServer({ ...shared, rpc, log: requestLog })
-  app.server.on('http2', (socket: Socket) => grpc.serve(socket))
-  app.addHook('preClose', async () => grpc.close(node.limits.deadlineMs))
   const closing = new AbortController()
   app.addHook('preClose', async () => closing.abort())
   closeConnectionsAtEnd(app, node, port, options)
@@ -131,7 +127,14 @@ export async function openApp(node: ServiceNode, options: AppOptions): Promise<H
     addWebSocketRoute(app, { ...shared, dispatcher, failures, names, observe, closing: closing.signal })
     pageRoutes(app)
     addDocumentRoutes(app)
+    const rpc = createRpcHost(options)
     await addHandWrittenRoutes(app, dispatcher, { ...options, rpc })
+    // Without a listener for `http2`, the port neither offers nor accepts HTTP/2.
+    if (rpc.served !== null) {
+      const grpc = new GrpcServer({ ...shared, rpc, log: requestLog })
+      app.server.on('http2', (socket: Socket) => grpc.serve(socket))
+      app.addHook('preClose', async () => grpc.close(node.limits.deadlineMs))
+    }
     rejectMethods()
     // The last hook runs first: the routes close only after their last connection.
     app.addHook('onClose', () => port.close())

@@ -26,7 +26,7 @@ export interface RouteHost<M extends Machine = Machine, Context = unknown> {
   readonly node: ServiceNode<M>
   /** The result of the service's `setup`. */
   readonly context: Context
-  /** Remote procedure calls. To speak gRPC, set `rpc.served`. */
+  /** Remote procedure calls. To speak gRPC, set `rpc.served` before `routes` returns. Otherwise the node accepts no HTTP/2. */
   readonly rpc: RpcHost
   /**
    * Runs code as that of an operation: with the caller, the header `Idempotency-Key`, `?stale` and the service's

@@ -126,7 +126,7 @@ export class Port {
           ...pair,
           ...(clientsCa !== undefined && { ca: clientsCa, requestCert: true, rejectUnauthorized: false }),
           // In this order, browsers and curl get HTTP/1.1. Clients of gRPC offer only HTTP/2.
-          ALPNProtocols: ['http/1.1', 'h2'],
+          ALPNProtocols: this.#http.listenerCount('http2') > 0 ? ['http/1.1', 'h2'] : ['http/1.1'],
           // A connection keeps the client certificate with which it started.
           secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
         },
