@@ -1,4 +1,5 @@
 // Test program: one node with all services and a large state, in which the largest things have the name `large`.
+// Its argument is the memory for calls, in megabytes.
 // Sends its URL and socket to the parent. Then answers each message with the part of the time in which it was busy.
 
 import { randomUUID } from 'node:crypto'
@@ -21,8 +22,7 @@ const node = await openNode(service, {
   transport: new MemoryNetwork({ nodes: [1] }).node(1),
   voters: [1],
   limits: { deadlineMs: 60_000 },
-  // The default follows from the heap, and so from the host. This one is that of a heap of about 340 MB.
-  callMemoryBytesMax: 48 * 2 ** 20,
+  callMemoryBytesMax: Number(process.argv[2]) * 2 ** 20,
   history: { entriesMax: keptEntries },
   log: null,
 })

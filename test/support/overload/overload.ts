@@ -136,6 +136,9 @@ function* listGatewayRounds(): Iterable<Round> {
 /** Time after which an attack through HTTP/2 or WebSockets ends if it reads its answers, in milliseconds. */
 const framesAttackMs = 2_000
 
+/** The node's memory for calls. The default depends on the host, and this is the default for a heap of about 340 MB. */
+export const callMemoryMb = 48
+
 export interface AttackResult {
   /** Longest time that the well-behaved client has waited for an answer. */
   readonly waitMs: number
@@ -161,7 +164,7 @@ export class OverloadTest implements AsyncDisposable {
   }
 
   static async open(): Promise<OverloadTest> {
-    const child = fork(fileURLToPath(new URL('large-node.ts', import.meta.url)))
+    const child = fork(fileURLToPath(new URL('large-node.ts', import.meta.url)), [`${callMemoryMb}`])
     const { url, path } = await receive<{ url: string; path: string }>(child)
     return new OverloadTest(child, path, await readRoutes(url))
   }

@@ -2,13 +2,30 @@
 // and slowly. It also floods the node with frames of HTTP/2 and WebSocket. A well-behaved client must get its responses
 // meanwhile. `npm run bench -- overload` shows how long it waits.
 
-import { type Front, OverloadTest } from '@quorate/test-support/overload/overload'
+import { callMemoryMb, type Front, OverloadTest } from '@quorate/test-support/overload/overload'
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import { equal, ok } from 'uvu/assert'
 
-/** Node.js copies each byte that passes through HTTP/2, so uploads leave more garbage. */
-const growthMbMax = { routes: 200, websocket: 200, gateway: 200, http2: 200, uploads: 250 }
+/** Heap of the idle node after a full garbage collection, as measured. */
+const liveHeapMb = 90
+
+/** `limitGarbage` lets the heap grow to 1.5 times its live data, which includes the calls. */
+const heapGrowthMb = 1.5 * (liveHeapMb + callMemoryMb) - liveHeapMb
+
+/** V8 collects dead buffers only after the memory outside the heap has grown by 64 MB. */
+const bufferGrowthMb = callMemoryMb + 64
+
+const growthMbMax = {
+  routes: 200,
+  websocket: 200,
+  gateway: 200,
+  // Unread watches fill the memory for calls with buffers, and floods of calls later fill it with objects. These peaks
+  // add up, because malloc keeps the freed buffers' memory, and the heap cannot use it.
+  http2: bufferGrowthMb + heapGrowthMb,
+  // Node.js copies each byte that passes through HTTP/2, so uploads leave more garbage.
+  uploads: 250,
+}
 const roundsMin = { routes: 280, websocket: 280, gateway: 100, http2: 100, uploads: 3 }
 
 export function sweepAttacks(front: Front): void {
