@@ -157,7 +157,7 @@ test('a client retries with new credentials, and gives up if there are none', as
   ;[valid, inFile] = ['new', 'new']
   is(await ask(), 200)
   ;[valid, inFile] = ['newer', 'wrong']
-  match(await ask().catch(({ message }) => message), /status 401/)
+  is(await ask(), 401)
   nodes.close()
   server.close()
 })

@@ -1,9 +1,10 @@
 // Which node the page uses, and what it tells its user. The fail-over itself is tested in `@quorate/client`.
 
 import { once } from 'node:events'
-import { createServer, type Server, type ServerResponse } from 'node:http'
+import type { Server, ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { type LiveSnapshot, ServiceError } from '@quorate/client'
+import { createStandIn } from '@quorate/test-support/stand-in'
 import { test } from 'uvu'
 import { equal, instance, is, match } from 'uvu/assert'
 import { Requests } from './requests.ts'
@@ -13,7 +14,7 @@ type Responder = (response: ServerResponse) => unknown
 const json =
   (status: number, body: unknown): Responder =>
   (response) =>
-    response.writeHead(status, { 'quorate-node': 1 }).end(JSON.stringify(body))
+    response.writeHead(status).end(JSON.stringify(body))
 const ok = (result: unknown): Responder => json(200, { result })
 const refuse = (status: number, code: string): Responder =>
   json(status, { error: { code, message: `${code}!` } })
@@ -34,7 +35,7 @@ async function stage(responses: { a: Responder[]; b: Responder[] }) {
   const keys: unknown[] = []
   const start = async (name: 'a' | 'b'): Promise<string> => {
     const left = responses[name]
-    const server = createServer(({ url, headers }, response) => {
+    const server = createStandIn(({ url, headers }, response) => {
       if (url === '/websocket') return void response.writeHead(404).end()
       if ('quorate-client' in headers)
         keys.push(`${headers['quorate-client']} ${headers['quorate-sequence']}`)

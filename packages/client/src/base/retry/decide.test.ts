@@ -19,7 +19,7 @@ const fromNode = (status: number, code: string, outcome?: string): NodeResponse 
   body: { error: { code, message: '', outcome } },
 })
 
-const result: NodeResponse = { ...fromProxy(200), body: { result: 1 } }
+const result: NodeResponse = { ...fromProxy(200), isOwn: true, body: { result: 1 } }
 const refused = new NoResponse('', false)
 const reset = new NoResponse('', true)
 const silent = new Silence('', true)
@@ -48,6 +48,7 @@ const endless: Setting = { untilMs: Number.POSITIVE_INFINITY, stalledUntilMs: Nu
 
 const rows: Readonly<Record<string, readonly [Setting, ...Step[]]>> = {
   'C3.1: a result counts even after the deadline': [{}, [99, result, 'return unapplied']],
+  "C3.10: another server's success is no result": [{}, [0, { ...result, isOwn: false }, 'leave, pause 50']],
   'C3.2: a token is renewed once in a row': [
     { hasNewCredentials: true },
     [0, unauthorized, 'renew-credentials'],
@@ -154,9 +155,9 @@ const rows: Readonly<Record<string, readonly [Setting, ...Step[]]>> = {
     { urls: 2 },
     ...[0, 50, 0, 100, 0, 200, 0, 400, 0, 800, 0, 1000].map((ms): Step => [0, refused, `leave, pause ${ms}`]),
   ],
-  'C3.9: a renewal does not pause after a silence': [
+  'C2.4 and C3.9: after a silence, a renewal searches alone, and does not pause': [
     { policy: policies.renewal('gone', 0) },
-    [2, silent, 'leave, pause 0'],
+    [2, silent, 'searching, pause 0'],
     [2, refused, 'leave, pause 100'],
   ],
   'C4.2: a rejection does not vouch for a copy without a number': [
