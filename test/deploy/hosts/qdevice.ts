@@ -108,7 +108,7 @@ test('two hosts and a qdevice, configured as by pcs or Proxmox, run two services
       echo QUORATE_POLICY=votequorum >>/etc/default/quorate`),
     copyNotes('notes.mjs', 1),
   ])
-  writeConf([1, 2], `${caseOf('qdevice')[0]?.text.replaceAll(/ *(wait_for_all|expected_votes).*\n/g, '')}`)
+  writeConf([1, 2], `${caseOf('qdevice')[0]?.text}`)
   for (const id of [1, 2, 3])
     host(id).write('/etc/default/notes', `${notesSettings}QUORATE_POLICY=votequorum\n`)
   await host(1).run(`corosync-keygen; scp -p /etc/corosync/authkey 10.0.0.2:/etc/corosync
@@ -125,12 +125,6 @@ test('`status` and `doctor` say that nobody reports a fencing, unless the group 
   match(await doctor(), /^warning +fencing .*\n.*Three voters with the policy majority/m)
   await host(1).run('quorate token create manager --role fencer')
   await untilOutput(1, 'quorate status', /^All nodes are ready(?!.*unattended)/s)
-})
-
-test('`status` and `doctor` say that a host does not wait after a boot', async () => {
-  for (const name of services)
-    await untilOutput(1, `${name} status`, /"wait_for_all: 1" and "expected_votes: 3"/)
-  match(await doctor(), /^warning +quorum .*\n.*wait_for_all/m)
 })
 
 test('without wait_for_all, the advice lets a host continue without the qdevice, and undoes this', () =>
@@ -154,22 +148,8 @@ test('`force` names the other service, and its advice keeps the other host from 
   await expectHealth('forced')
 })
 
-test('wait_for_all alone does not keep a host from continuing with old data, and `status` knows this', async () => {
-  await addQuorumLines(['wait_for_all: 1'])
-  await untilOutput(1, 'quorate status', /Set "expected_votes: 3" in/)
-  await forceSecond()
-  await bootFirstApart()
-  await untilOutput(1, 'quorate status', /^1 +ready/m)
-  is(await host(1).run('quorate kv get last'), 'abandoned')
-  await cluster.heal()
-  await expectHealth('forced')
-})
-
-test('with the advised settings, which are those of cluster.md, the host waits', async () => {
-  await addQuorumLines([readAdvice(await untilOutput(1, 'quorate status', /Set "/), 'Set ')])
-  await untilOutput(1, 'quorate status', /^All nodes are ready\. /)
-  const conf = await host(1).run(`cat ${confPath}`)
-  for (const line of `${caseOf('qdevice')[0]?.text}`.trim().split(/\n */)) match(conf, line)
+test('in a cluster that has wait_for_all, a host that boots after `force` waits', async () => {
+  await addQuorumLines(['wait_for_all: 1', 'expected_votes: 3'])
   await forceSecond()
   await bootFirstApart()
   match((await host(1).exec('corosync-quorumtool -s')).stdout, /^Quorate: +No/m)

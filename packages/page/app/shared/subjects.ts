@@ -38,7 +38,6 @@ const byCode = new Map<string, readonly Subject[]>(
     'fixed-voters': [allNodes],
     'no-fencing': [allNodes],
     'no-tolerance': [allNodes],
-    'no-wait-for-all': [allNodes],
     'node-lists': [allNodes],
     'qdevice-disabled': [allNodes],
     'ring-stalled': [allNodes],

@@ -64,7 +64,7 @@ function judgeSilence({ urls }: ClientOptions): Verdict | null {
   return problem && failed(problem.message, problem.hint)
 }
 
-const quorumRisks = ['fixed-voters', 'no-tolerance', 'no-wait-for-all', 'qdevice-disabled']
+const quorumRisks = ['fixed-voters', 'no-tolerance', 'qdevice-disabled']
 
 function judgeQuorum({ node, quorum, voters, problems }: Status): Verdict {
   const outage = problems.find((each) => each.node === node && each.isCritical)
