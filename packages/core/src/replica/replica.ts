@@ -638,7 +638,7 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
    *
    * **Confirmed commands can be lost,** if the chosen log does not contain them. First make sure that the nodes in
    * `missing` cannot continue among themselves. A node that returns with the old log archives it, emits the warning
-   * `archived`, and starts over empty.
+   * `archived`, and starts over empty. So if they have continued, empty this replica's storage before it meets them.
    *
    * With the policy `majority`, a group that works changes its voters with `changeVoters` instead. With `votequorum`, omit
    * `voters`: a missing voter then votes again when it returns. That policy accepts an order even if the group works. Never call `force` on a node that was

@@ -43,7 +43,7 @@ function describeUnable({ needed: { machine, protocol }, nodeids, names }: Unabl
 }
 
 const chooseGroup =
-  'back up both, and compare them with the command `inspect`. Keep the group that clients have used. Only then move the ' +
+  'back up both, and compare their data. Keep the group that clients have used. Only then move the ' +
   'data directories of the other group away, and restart its nodes'
 
 /** The side without data is the one that must change. */
@@ -62,7 +62,7 @@ function describeStrangers({ nodeids, data, policy }: Extract<Obstacle, { reason
 
 /** Says how a group gets another policy. */
 export const policyAdvice =
-  "To change the group's policy instead, restore a backup with --policy (docs/pacemaker.md)"
+  "To change the group's policy instead, restore a backup as a new group with that policy (docs/pacemaker.md)"
 
 const theyAre = (nodeids: readonly number[]): string => (nodeids.length === 1 ? 'it is' : 'they are')
 
@@ -196,7 +196,7 @@ const warningTexts: WarningTexts = {
     "The group no longer continues this replica's log: an operator has forced another one, or the voters have started a new group. This replica archives its state, and fetches that of the group.",
   'voters-differ': ({ voters, configured }) =>
     `This node is configured with ${nodes(configured)}, and the voters of the group are ${nodes(voters)}. The ` +
-    'configuration should list all voters. To let other nodes vote, use replica.changeVoters or the command `members`. With the policy votequorum, only `force` can.',
+    "configuration should list all voters. To let other nodes vote, change the group's voters. With the policy votequorum, you must force the group to do that.",
   'vote-held': ({ lock }) =>
     `Another replica on this node has the node's vote (${lock}). This replica waits until the other has stopped. Close the other, or open this one with ` +
     "role: 'learner' (`ss -xlp | grep quorate-vote` shows the other process).",
