@@ -30,3 +30,7 @@ export const nameLinks = (links: readonly Link[]): string =>
 
 /** Advice for a link that is down, although Corosync runs at both ends. It continues a sentence. */
 export const linkHint = 'the network, and that firewalls allow UDP port 5405 plus the number of the link'
+
+/** A host that loses only large packets still passes the token on, so all links seem to work. */
+export const mtuHint =
+  'If the log of Corosync repeats "Retransmit List", check that all hosts and switches have the same MTU'

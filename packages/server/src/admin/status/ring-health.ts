@@ -5,7 +5,7 @@
 
 import { type Cmap, type ConfiguredNode, CorosyncError } from '@quorate/cmap-config'
 import { cliName } from '../../service/cli-name.ts'
-import { type Link, linkHint, nameLinks, readLinks, toLinkKey } from './links.ts'
+import { type Link, linkHint, mtuHint, nameLinks, readLinks, toLinkKey } from './links.ts'
 import { type Finding, nameNodes } from './operator-messages.ts'
 
 /** Corosync's map `stats`. */
@@ -120,7 +120,7 @@ export class RingHealth {
       return {
         code,
         message: `${symptom}. Two other hosts may be unable to reach each other`,
-        hint: `Run ${lookElsewhere}, which names a broken link. If there is none, ${isSilent ? `${hungCorosyncHint} here` : 'look for packet loss, or a host that pauses'}`,
+        hint: `Run ${lookElsewhere}, which names a broken link. If there is none, ${isSilent ? `${hungCorosyncHint} here` : 'look for packet loss, or a host that pauses'}. ${mtuHint}`,
       }
     // Both ends of a pair must name the same host, or two operators would stop both. An end that misses several hosts
     // is the likely cause.

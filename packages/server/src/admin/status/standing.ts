@@ -3,6 +3,7 @@
 import type { NodeReport, Problem, Standing, Status } from '@quorate/client'
 import type { ReplicaStatus } from '@quorate/core'
 import { cliName } from '../../service/cli-name.ts'
+import { mtuHint } from './links.ts'
 import {
   describeFinding,
   explainObstacle,
@@ -198,7 +199,7 @@ function describeStall(
   return critical(null, {
     code: 'ring-stalled',
     message: `Corosync has delivered nothing for ${formatSeconds(quietMs)}, so a host has probably died or was cut off${evidence}`,
-    hint: `Wait until Corosync has excluded the host${limit}. If this lasts, run "${cliName()} status" on each host`,
+    hint: `Wait until Corosync has excluded the host${limit}. If this lasts, run "${cliName()} status" on each host. ${mtuHint}`,
   })
 }
 
@@ -214,7 +215,7 @@ const describeLag = ({ node }: NodeReport): Problem =>
   critical(node, {
     code: 'lagging',
     message: `Node ${node} lags by more than ${lagText}`,
-    hint: 'Check its CPU and its network',
+    hint: `Check its CPU and its network. ${mtuHint}`,
   })
 
 function findDifferentLists(heard: readonly NodeReport[]): Problem[] {
