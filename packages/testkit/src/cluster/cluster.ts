@@ -156,6 +156,11 @@ export class CorosyncCluster {
     return this.impair({ from, to: [], traffic })
   }
 
+  /** Sets the MTU of a node's network device, which is 1500 at first. Larger packets to this node are silently lost. */
+  async setMtu(id: number, bytes: number): Promise<void> {
+    await this.#network.namespaceOf(this.node(id).id).ip([`link set eth0 mtu ${bytes}`])
+  }
+
   /**
    * Waits until the named nodes agree on one ring with exactly these members.
    *

@@ -31,7 +31,7 @@ test('equal seeds give equal episodes, and different seeds different ones', () =
 test('every kind of fault except `kill-all` occurs, and faults hit every node', () => {
   for (const nodes of [3, 5]) {
     const faults = faultsOf(draw(1, nodes))
-    equal(new Set(faults.map(({ kind }) => kind)).size, 13)
+    equal(new Set(faults.map(({ kind }) => kind)).size, 14)
     const hit = new Set(faults.flatMap((fault) => ('node' in fault ? [fault.node] : [])))
     equal(
       [...hit].sort(),
@@ -100,7 +100,7 @@ test('each pair of nodes gets broken, and no partition separates it', () => {
   equal(connectedGroups([1, 2, 3], faults), [[1, 2, 3]])
 })
 
-const fine = { daemon: 'running', replica: 'running', link: null, direct: null }
+const fine = { daemon: 'running', replica: 'running', link: null, direct: null, hasSmallMtu: false }
 const slow: LinkFault = { kind: 'slow', nodes: [1, 2], delayMs: 5, jitterMs: 0, lossRatio: 0 }
 const lossy: LinkFault = { kind: 'lossy', nodes: [1], delayMs: 0, jitterMs: 0, lossRatio: 0.1 }
 const split = (...groups: number[][]): Fault => ({ kind: 'split', groups })
@@ -118,6 +118,13 @@ test('a fault affects only its node, and `kill-node` kills both the daemon and t
   equal(nodeCondition(1, faults), { ...fine, replica: 'paused' })
   equal(nodeCondition(2, faults), { ...fine, daemon: 'dead', replica: 'dead' })
   equal(nodeCondition(3, faults), fine)
+})
+
+test('`small-mtu` changes only the MTU of its node, and is never the single fault for bystanders', () => {
+  const faults: Fault[] = [{ kind: 'small-mtu', node: 3 }]
+  equal([nodeCondition(1, faults), nodeCondition(3, faults)], [fine, { ...fine, hasSmallMtu: true }])
+  const schedule = new Schedule(1, 3, { durable: true })
+  not.ok(Array.from({ length: 300 }, () => schedule.single(1).fault.kind).includes('small-mtu'))
 })
 
 test('a process that is both paused and killed is dead, and is paused again when the kill has ended', () => {

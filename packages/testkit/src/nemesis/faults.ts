@@ -37,7 +37,13 @@ export interface LinkFault {
   readonly lossRatio: number
 }
 
-export type Fault = ProcessFault | PowerFault | PartitionFault | PairFault | LinkFault
+/** The node's MTU is too small, so it receives Corosync's token, but no large packet. */
+export interface MtuFault {
+  readonly kind: 'small-mtu'
+  readonly node: number
+}
+
+export type Fault = ProcessFault | PowerFault | PartitionFault | PairFault | LinkFault | MtuFault
 
 export type FaultKind = Fault['kind']
 
@@ -65,6 +71,7 @@ export interface NodeCondition {
   readonly link: LinkFault | null
   /** The latest fault of the node's direct channel. */
   readonly direct: LinkFault | null
+  readonly hasSmallMtu: boolean
 }
 
 /** Returns the condition that all current faults together cause. `faults` is in the order in which they started. */
@@ -75,6 +82,7 @@ export function nodeCondition(node: number, faults: readonly Fault[]): NodeCondi
     replica: processCondition(node, faults, 'replica'),
     link: links.findLast(({ kind }) => !isDirect(kind)) ?? null,
     direct: links.findLast(({ kind }) => isDirect(kind)) ?? null,
+    hasSmallMtu: faults.some((fault) => fault.kind === 'small-mtu' && fault.node === node),
   }
 }
 
@@ -146,6 +154,7 @@ const kinds: { readonly [Kind in FaultKind]: { readonly weight: number; readonly
   'break-pair': { weight: 4, lastsMsMax: 10_000 },
   slow: { weight: 2, lastsMsMax: 4000 },
   lossy: { weight: 3, lastsMsMax: 4000 },
+  'small-mtu': { weight: 3, lastsMsMax: 8000 },
   'slow-direct': { weight: 3, lastsMsMax: 4000 },
   // Connections survive the shorter cuts, and time out in the longer ones.
   'cut-direct': { weight: 3, lastsMsMax: 8000 },
@@ -214,8 +223,10 @@ export class Schedule {
    */
   single(longMs: number): Scheduled & { readonly node: number } {
     const random = this.#random
+    // A node with a small MTU rejoins the ring again and again, and so stalls the others, too.
+    const wider: readonly FaultKind[] = ['kill-all', 'split', 'break-pair', 'small-mtu']
     const { fault, lastsMs } = this.#draw(
-      this.#bag.filter((kind) => !['kill-all', 'split', 'break-pair'].includes(kind) && !isDirect(kind)),
+      this.#bag.filter((kind) => !wider.includes(kind) && !isDirect(kind)),
     )
     const times = { beginMs: random.below(renewalMs), lastsMs: random.oneIn(3) ? lastsMs : longMs }
     if ('node' in fault) return { ...times, fault, node: fault.node }
@@ -268,7 +279,7 @@ function drawFault(random: Random, kind: FaultKind, all: readonly number[]): Fau
   if (kind === 'slow' || kind === 'lossy' || isDirect(kind)) return drawLinks(random, kind, all)
   if (kind === 'break-pair') return { kind, pair: shuffle(random, all).slice(0, 2) as [number, number] }
   if (kind === 'kill-all') return { kind }
-  return { kind, node: random.pick(all) } satisfies ProcessFault
+  return { kind, node: random.pick(all) } satisfies ProcessFault | MtuFault
 }
 
 function drawPartition(random: Random, kind: PartitionFault['kind'], all: readonly number[]): PartitionFault {

@@ -20,7 +20,8 @@ class FakeProcess implements ControlledProcess {
 
 test('untilFaultless starts a daemon that has ended by itself', async () => {
   const daemon = new FakeProcess()
-  const cluster = { nodes: [{ id: 1, daemon }], partition: async () => {}, unimpair: async () => {} }
+  const ignore = async (): Promise<void> => {}
+  const cluster = { nodes: [{ id: 1, daemon }], partition: ignore, unimpair: ignore, setMtu: ignore }
   const journal = new Journal(() => {})
   const nemesis = new Nemesis(cluster as unknown as CorosyncCluster, {
     seed: 1,

@@ -93,6 +93,11 @@ export class Nemesis<Service extends ControlledProcess> {
           onTrouble,
         ),
         new Reconciler(
+          (faults) => nodeCondition(id, faults).hasSmallMtu,
+          (isSmall) => cluster.setMtu(id, isSmall ? 1000 : 1500),
+          onTrouble,
+        ),
+        new Reconciler(
           (faults) => nodeCondition(id, faults).direct,
           (link) =>
             link === null
