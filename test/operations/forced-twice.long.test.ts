@@ -137,6 +137,17 @@ test('the operator can also choose the host that waits', async () => {
   equal(crashes, [])
 })
 
+test('`fenced --all` reaches the node in QUORATE_OPERATOR, which no unit names', async () => {
+  await losePower(2)
+  await untilStanding(1, 'no-quorum', false)
+  const env = { ...process.env, QUORATE_OPERATOR: socketOn(1) }
+  const { stdout, stderr } = await cluster
+    .node(1)
+    .exec(process.execPath, [...process.execArgv, program, 'fenced', '--all', '2'], { env })
+  match(`${stdout}${stderr}`, /Node 2 counts as fenced.*Groups reached: quorate\./s)
+  await append(1, 'fenced')
+})
+
 test.after(async () => {
   for (const service of services.values()) await service.kill('SIGKILL')
   await cluster?.close()

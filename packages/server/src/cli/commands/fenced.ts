@@ -10,7 +10,7 @@ import {
   plain,
   UsageError,
 } from '../command-line/index.ts'
-import { listServices } from '../host/services.ts'
+import { type HostService, listServices } from '../host/services.ts'
 import { GroupClient } from './group-client.ts'
 import { findNode } from './node.ts'
 import { noteBlockedServices } from './other-services.ts'
@@ -40,7 +40,7 @@ export function fencedCommand(cli: Command, shell: Shell): void {
     .addOption(
       new Option(
         '--all',
-        'report to all services on this host, because the whole host was switched off',
+        'report to all installed services and to the node in $QUORATE_OPERATOR, because the whole host was switched off',
       ).conflicts('json'),
     )
     .option('--json', 'print the response as JSON')
@@ -83,19 +83,23 @@ async function reportTo(
 
 /** The reports are concurrent, so that a service that fails or waits delays no other. */
 async function reportToAll(fencing: Fencing, host: Shell): Promise<void> {
-  const services = listServices()
-  if (services.length === 0) throw new CliError(1, 'No service is installed on this host. Leave out --all')
-  const reports = services.map(async ({ name, group, url }): Promise<boolean> => {
+  const services = listReceivers(host)
+  if (services.length === 0)
+    throw new CliError(1, `No service is installed on this host. ${embeddedHint}, or leave out --all`)
+  const reached: string[] = []
+  const reports = services.map(async ({ name, group, url, label = name }): Promise<boolean> => {
     const shell: Shell = {
       ...host,
       name,
       group,
-      out: (line) => host.out(`${name}: ${line}`),
-      problem: (line) => host.problem(`${name}: ${line}`),
+      out: (line) => host.out(`${label}: ${line}`),
+      problem: (line) => host.problem(`${label}: ${line}`),
     }
     await using client = new GroupClient({ urls: [url], webSocket: false })
     try {
-      if ((await client.status()).voters.policy === 'votequorum') await reportTo(client, fencing, shell)
+      const status = await client.status()
+      reached.push(status.group)
+      if (status.voters.policy === 'votequorum') await reportTo(client, fencing, shell)
       else await shell.out('The group has the policy majority, and needs no report')
       return true
     } catch (error) {
@@ -103,7 +107,20 @@ async function reportToAll(fencing: Fencing, host: Shell): Promise<void> {
       return false
     }
   })
-  if ((await Promise.all(reports)).includes(false)) throw new CliError(1)
+  const outcomes = await Promise.all(reports)
+  await host.out(`Groups reached: ${reached.sort().join(', ') || 'none'}. ${embeddedHint}`)
+  if (outcomes.includes(false)) throw new CliError(1)
+}
+
+const embeddedHint = 'To reach a node that is embedded in an application, set $QUORATE_OPERATOR to its socket'
+
+/** Returns the installed services, and the node in `QUORATE_OPERATOR`. No unit tells us about an embedded node. */
+function listReceivers({ name, group }: Shell): (HostService & { readonly label?: string })[] {
+  const services = listServices()
+  const socket = process.env['QUORATE_OPERATOR']
+  const url = `unix:${socket}`
+  if (!socket || services.some((each) => each.url === url)) return services
+  return [...services, { name, group, url, label: socket }]
 }
 
 const describeSuccess = (node: number, { wasWorking }: FencingOutcome): string =>
