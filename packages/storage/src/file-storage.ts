@@ -61,6 +61,11 @@ export class FileStorage implements Storage {
     return this.#stored
   }
 
+  /** Number of archives in this directory. Unlike `archives`, this reads nothing from the disk. */
+  get archiveCount(): number {
+    return this.#opened.contents.head.archives.length
+  }
+
   /** Returns the contents that replicas have archived in this directory, oldest first (`StorageWrite.archive`). */
   archives(): Promise<readonly Stored[]> {
     const { path, contents } = this.#opened

@@ -24,6 +24,14 @@ async function expectHealth(value: string): Promise<void> {
   await untilReady()
 }
 
+/** Resolves the problem `archived`, as docs/deploy.md describes. */
+async function discardArchive(id: number): Promise<void> {
+  await untilOutput(id, 'quorate status', /^All nodes are ready.*has archived its data/s)
+  await host(id).run(`systemctl stop quorate
+    mv /var/lib/quorate/storage "$(mktemp -d /var/lib/quorate.old-XXXX)"
+    systemctl start quorate`)
+}
+
 /** Host b stops. Host a confirms a value, loses power, and returns alone. Returns its status. */
 async function returnAlone(value: string): Promise<string> {
   await host(1).run('pcs cluster stop b')
@@ -104,6 +112,7 @@ test('a host that cannot know says so, and `force --missing` keeps both voters',
   await runCase('force-one-of-two')
   await write(1, 'forced')
   await host(2).run('pcs cluster start')
+  await discardArchive(2)
   await expectHealth('forced')
 })
 

@@ -26,6 +26,7 @@ import { mountAdmin } from '../admin/service.ts'
 import { findDifferentSettings } from '../admin/settings/differences.ts'
 import { readValue } from '../admin/settings/fields.ts'
 import { Settings } from '../admin/settings/settings.ts'
+import { findArchiveProblems } from '../admin/status/disk.ts'
 import { GroupStatus } from '../admin/status/group-status.ts'
 import { adaptToPlayground } from '../admin/status/in-playground.ts'
 import { watchMemory } from '../admin/status/memory.ts'
@@ -65,8 +66,8 @@ export interface NodeOptions extends AccessOptions {
   readonly voters?: readonly number[]
   /** How a new group determines its quorum, as in `openReplica`. Default: `majority`. */
   readonly policy?: ReplicaOptions['policy']
-  /** If it has `onSync`, as that of `openStorage` does, the metrics show its syncs. */
-  readonly storage?: (Storage & Partial<Pick<FileStorage, 'onSync'>>) | undefined
+  /** With the storage of `openStorage`, the metrics also show its syncs, and the status reports its archives. */
+  readonly storage?: (Storage & Partial<Pick<FileStorage, 'onSync' | 'archiveCount'>>) | undefined
   /** As in `openReplica`. */
   readonly acceptHistory?: ReplicaOptions['acceptHistory']
   /** As in `openReplica`. They become the defaults of the settings `limits.*` and `timeouts.*`. */
@@ -240,6 +241,7 @@ async function open<M extends Machine>(
   const deadlineMs = (): number => Math.max(limits().deadlineMs, commitsPerDeadline * majority.latencyMs)
   await settings.addForReplica()
   status.problems.add(() => settings.findProblems(), { scope: 'node' })
+  status.problems.add(() => findArchiveProblems(storage?.archiveCount ?? 0), { scope: 'node' })
   const hasMajority = (): boolean => majority.isPresent
   const openCalls = new OpenCalls(limits)
   const scheduler = new FairScheduler()

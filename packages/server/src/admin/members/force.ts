@@ -50,9 +50,11 @@ export const forceCommand = define.command({
     const { voters } = node.replica.status
     const forced = await force(node.replica, order, deadlineMs)
     // An order that names a log need not name the missing nodes.
-    const isAbsent = (voter: number): boolean => !forced.members.some(({ nodeid }) => nodeid === voter)
-    const absent = voters.policy === 'votequorum' ? voters.nodeids.filter(isAbsent) : []
-    return { ...forced, warnings: [...warnings, ...absent.map(describeReturn)] }
+    const present = [...new Set(forced.members.map(({ nodeid }) => nodeid))]
+    const absent = voters.nodeids.filter((voter) => !present.includes(voter))
+    const returns = voters.policy === 'votequorum' ? absent.map(describeReturn) : []
+    const replacement = absent.length === 0 ? [] : [describeReplacement(present, absent)]
+    return { ...forced, warnings: [...warnings, ...returns, ...replacement] }
   },
 })
 
@@ -61,6 +63,12 @@ const describeReturn = (nodeid: number): string =>
   `keep the host of node ${nodeid} off until this node runs and the network between them works. If it gets a quorum ` +
   'without this node, it may continue with its old data, and grant the same locks. Never help it to a quorum, even if ' +
   'it says that it has all data. To start it earlier, see "After force" in docs/pacemaker.md'
+
+/** The forced generation replaces the old one, whatever that has confirmed meanwhile (R5.31). */
+const describeReplacement = (present: readonly number[], absent: readonly number[]): string =>
+  `if the group ever continues on ${nameNodes(absent)} with the old data, empty the data directory of ${nameNodes(present)} ` +
+  'before the two sides meet. Otherwise, the forced data replaces everything that was confirmed there. ' +
+  'See "If the lost hosts have continued" in docs/deploy.md'
 
 const onlySocket = (): string =>
   `Only the operator's socket can force a group. Run \`${cliName()} force\` on the host of this node`

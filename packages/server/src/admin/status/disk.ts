@@ -1,8 +1,8 @@
-// Warns if a node has no disk, and before its disk is full. A replica whose disk is full stops.
+// Warns if a node has no disk, if its disk has archived data, and before the disk is full, which stops the replica.
 
 import { statfs } from 'node:fs/promises'
 import { formatBytes } from '@quorate/client/internal'
-import { phrase } from '../../service/cli-name.ts'
+import { cliName, phrase } from '../../service/cli-name.ts'
 import type { FoundProblem } from '../../service/reports.ts'
 import type { ServiceNode } from '../../service/service-node.ts'
 
@@ -17,6 +17,24 @@ const noStorage = (): FoundProblem => ({
   message: 'The data is only in RAM, and this node loses it when it stops',
   hint: `Start the service with ${phrase({ cli: '--storage DIR', code: "the option 'storage'" })}`,
 })
+
+/**
+ * A replica archives its data when the group's data replaces it (R5.31), or when its state has diverged. Only the operator can
+ * tell whether anything is missing, so the problem lasts for as long as the archive exists.
+ */
+export function findArchiveProblems(archiveCount: number): FoundProblem[] {
+  if (archiveCount === 0) return []
+  const cli = cliName()
+  return [
+    {
+      code: 'archived',
+      message: `Confirmed changes may have been lost: this node has archived its data and fetched the group's, usually because of "${cli} force"`,
+      hint:
+        `On one host at a time, while all other voters are ready: stop the service, run "${cli} backup FILE --storage DIR --archive ${archiveCount}" on its data directory, ` +
+        `move DIR/storage away, and start the service. Then look for lost changes with "${cli} log FILE"`,
+    },
+  ]
+}
 
 /** @param path the data directory; `undefined` if the node has none */
 export function watchDisk(node: Pick<ServiceNode, 'addProblems'>, path: string | undefined): void {

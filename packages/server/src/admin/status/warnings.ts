@@ -76,6 +76,8 @@ const rules: { readonly [Notice in Warning['notice']]: Rule<Extract<Warning, { n
     lasts: ({ status, listed }) =>
       `${status.voters.nodeids}` === `${voters}` && voters.some((each) => !listed.includes(each)),
   }),
+  // disk.ts finds the archive in the storage.
+  archived: 'status',
   diverged: 'status',
   // The member that is left out reports that it takes no part.
   'left-out': 'status',
@@ -83,7 +85,6 @@ const rules: { readonly [Notice in Warning['notice']]: Rule<Extract<Warning, { n
   'slow-consumer': 'status',
   'slow-disk': 'status',
   'wrong-clock': 'status',
-  archived: 'event',
   'fencing-rejected': 'event',
   'intact-minority': 'event',
   'setting-reset': 'event',

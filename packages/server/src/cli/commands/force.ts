@@ -25,6 +25,8 @@ CONFIRMED CHANGES CAN BE LOST if only the missing nodes have them, or if the nod
 First try to start the missing nodes, or to restore the network to them. If they are lost for good, make
 sure that they cannot continue as a separate group. Then run this command on one of the other nodes.
 Never run it on a host that was removed from the group: if it returns, its old data replaces the group's.
+For the same reason, if the missing nodes do continue without the forced host, empty that host's data
+directory before it returns.
 
 The node first asks the missing nodes. It stops if one has a majority, or responds but cannot be verified.
 It names those that it could not ask: their silence proves nothing.

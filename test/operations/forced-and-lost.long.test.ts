@@ -1,0 +1,134 @@
+// Three hosts on real daemons. Host 1 is forced and dies, and the other two continue without it (docs/deploy.md,
+// "If the lost hosts have continued"). The operator follows the guide and the hints.
+
+import { renameSync } from 'node:fs'
+import { join } from 'node:path'
+import { type Status, StoreClient } from '@quorate/client'
+import { CorosyncCluster } from '@quorate/testkit'
+import { equal, is, match } from 'uvu/assert'
+import { clusterTest, longTokenMs } from '../support/cluster-test.ts'
+import { port, program, ServiceProcess } from '../support/service-process.ts'
+import { temporaryFolder } from '../support/temporary-folder.ts'
+import { hangLimitMs, waitForValue } from '../support/wait-until.ts'
+
+const test = clusterTest('a forced host that dies')
+
+const folder = temporaryFolder('forced-and-lost')
+const socketOn = (nodeid: number): string => join(folder, `${nodeid}.socket`)
+const storageOf = (nodeid: number): string => join(folder, `${nodeid}`)
+
+let cluster: CorosyncCluster
+const services = new Map<number, ServiceProcess>()
+const crashes: string[] = []
+
+function startService(nodeid: number): void {
+  const service = new ServiceProcess(cluster.node(nodeid), {
+    storage: storageOf(nodeid),
+    options: ['--operator', socketOn(nodeid)],
+    note: () => {},
+    onCrash: (how) => crashes.push(`node ${nodeid}: ${how}`),
+  })
+  services.set(nodeid, service)
+}
+
+async function switchOff(nodeid: number): Promise<void> {
+  await services.get(nodeid)?.kill('SIGKILL')
+  await cluster.node(nodeid).daemon.kill()
+}
+
+async function boot(nodeid: number): Promise<void> {
+  await cluster.node(nodeid).daemon.start()
+  startService(nodeid)
+}
+
+/** Runs the CLI on a host, and returns its output as one line. */
+async function quorate(nodeid: number, ...args: string[]): Promise<string> {
+  const env = { ...process.env, QUORATE_OPERATOR: socketOn(nodeid) }
+  const { stdout, stderr } = await cluster
+    .node(nodeid)
+    .exec(process.execPath, [...process.execArgv, program, ...args], { env })
+  return `${stdout}${stderr}`.replaceAll(/\s+/g, ' ')
+}
+
+async function use<T>(nodeid: number, call: (client: StoreClient) => Promise<T>): Promise<T> {
+  await using client = new StoreClient({ urls: [`unix:${socketOn(nodeid)}`], deadlineMs: hangLimitMs })
+  return await call(client)
+}
+
+/** Waits until the line `VOTERS / PROBLEMS` of a node's status matches, such as `1,2 / archived@2`. */
+const untilStatus = (nodeid: number, expected: RegExp): Promise<string> =>
+  waitForValue(async () => {
+    const url = `http://127.0.0.1:${port}/queries/admin/status`
+    const { stdout } = await cluster.node(nodeid).exec('curl', ['--silent', '--fail', url])
+    if (stdout === '') return undefined
+    const { voters, problems }: Status = JSON.parse(stdout).result
+    return `${voters.nodeids} / ${problems.map(({ code, node }) => `${code}@${node}`).sort()}`
+  }, expected)
+
+const untilHealthy = (): Promise<string> => untilStatus(1, /^1,2,3 \/ $/)
+
+const moveDataAway = (nodeid: number): void =>
+  renameSync(join(storageOf(nodeid), 'storage'), `${storageOf(nodeid)}.old-${Date.now()}`)
+
+/** Forces host 1, and lets it die. Hosts 2 and 3 then boot, and confirm `value`. Returns the output of `force`. */
+async function continueWithoutForcedHost(value: string): Promise<string> {
+  await Promise.all([2, 3].map(switchOff))
+  await cluster.waitForRing([1])
+  await untilStatus(1, /no-quorum/)
+  const printed = await quorate(1, 'force', '--missing', '2,3', '--voters', '1')
+  match(printed, 'The group continues', printed)
+  await use(1, (client) => client.put('key', 'forced'))
+  await switchOff(1)
+  await Promise.all([2, 3].map(boot))
+  await use(2, (client) => client.put('key', value))
+  return printed
+}
+
+test('if the forced host returns empty, as `force` advises, the others keep their data', async () => {
+  cluster = await CorosyncCluster.start({ nodes: 3, tokenMs: longTokenMs })
+  for (const nodeid of [1, 2, 3]) startService(nodeid)
+  await untilHealthy()
+  const printed = await continueWithoutForcedHost('kept')
+  moveDataAway(1)
+  await boot(1)
+  await untilHealthy()
+  is((await use(1, (client) => client.get('key')))?.value, 'kept')
+  match(printed, /Warning: if the group ever continues on nodes 2, 3 .* empty the data directory of node 1/)
+})
+
+test('if it returns with its data, `status` and `doctor` report the loss, also after a restart', async () => {
+  await continueWithoutForcedHost('replaced')
+  await boot(1)
+  await untilStatus(1, /^1,2,3 \/ archived@2,archived@3$/)
+  is((await use(2, (client) => client.get('key')))?.value, 'forced')
+  await services.get(2)?.kill('SIGKILL')
+  startService(2)
+  await untilStatus(2, /^1,2,3 \/ archived@2,archived@3$/)
+  match(
+    await quorate(1, 'status'),
+    /2 problems need attention.* Node 2: Confirmed changes may have been lost/,
+  )
+  match(await quorate(1, 'doctor'), /warning problems Node \d: Confirmed changes may have been lost/)
+})
+
+test('the hint saves the lost write, and resolves the problem', async () => {
+  const hint = /"quorate (backup .*?)"/.exec(await quorate(1, 'status'))?.[1] ?? ''
+  for (const nodeid of [2, 3]) {
+    const file = join(folder, `${nodeid}.backup`)
+    await services.get(nodeid)?.kill('SIGKILL')
+    await quorate(nodeid, ...hint.replace('FILE', file).replace('DIR', storageOf(nodeid)).split(' '))
+    const log = await quorate(nodeid, 'log', file)
+    match(log, new RegExp(`replaced|${Buffer.from('replaced').toString('hex')}`), log)
+    moveDataAway(nodeid)
+    startService(nodeid)
+    await untilStatus(nodeid, nodeid === 2 ? /^1,2,3 \/ archived@3$/ : /^1,2,3 \/ $/)
+  }
+  equal(crashes, [])
+})
+
+test.after(async () => {
+  for (const service of services.values()) await service.kill('SIGKILL')
+  await cluster?.close()
+})
+
+test.run()
