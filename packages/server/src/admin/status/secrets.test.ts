@@ -24,10 +24,11 @@ test("settings and problems of a node need an identity without prefixes, and err
   const get = async (url: string, token: string): Promise<string> =>
     (await app.inject({ url, headers: { authorization: `Bearer ${token}` } })).payload
 
-  await waitUntil(async () => /'wrong'.*"654321"/.test(await get('/queries/admin/status', reader)))
-  match(await get('/queries/admin/status', reader), /'wrong'.*"654321"/)
+  const problemAndSetting = /q\.http\.pollsPerClientMax.*"654321"/
+  await waitUntil(async () => problemAndSetting.test(await get('/queries/admin/status', reader)))
+  not.match(await get('/queries/admin/status', reader), /'wrong'/, 'a problem does not repeat the value')
   match(await get('/queries/admin/status', restricted), /"nodes"/)
-  not.match(await get('/queries/admin/status', restricted), /wrong|"654321"/)
+  not.match(await get('/queries/admin/status', restricted), /pollsPerClientMax|"654321"/)
 
   service.record({ kind: 'effect', level: 'warn', message: 'No answer from https://secret' })
   match(await get('/queries/admin/timeline', operator), /secret/)
