@@ -26,7 +26,7 @@ const listPaths = async (group: CounterGroup, url: string): Promise<[path: strin
 
 test("the service's OpenAPI document has only its own operations and routes", async ({ group }) => {
   const paths = (await listPaths(group, '/openapi.json')).map(([path]) => path)
-  ok(paths.includes('/commands/add'))
+  ok(paths.includes('/queries/counted'))
   equal(paths.filter((path) => !/^\/(commands|queries|watches)\/\w+$/.test(path)).sort(), [
     '/broken',
     '/value',

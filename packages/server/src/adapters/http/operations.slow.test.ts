@@ -205,7 +205,8 @@ test('the OpenAPI document has the schemas of inputs, and the codes of rejection
 test('the OpenAPI document has the schemas of results, and a unique id for each operation', async ({
   group,
 }) => {
-  const { paths } = (await group.node(1).app.inject('/openapi.json')).json()
+  const readPaths = async (url: string) => (await group.node(1).app.inject(url)).json().paths
+  const paths = { ...(await readPaths('/admin/openapi.json')), ...(await readPaths('/openapi.json')) }
   const resultOf = (path: string) => paths[path].post.responses[200].content['application/json'].schema
   equal(resultOf('/commands/echo').properties.result.properties.date, { type: 'string', format: 'date-time' })
   equal([resultOf('/queries/size').required, resultOf('/queries/firstKey').required], [['result'], []])
