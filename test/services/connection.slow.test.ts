@@ -1,8 +1,5 @@
 // The promises of a client about its connection, over a WebSocket and over plain HTTP.
 
-import { once } from 'node:events'
-import { createServer } from 'node:http'
-import type { AddressInfo } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type ConnectOptions, connect } from '@quorate/client'
 import { declareEvents, defineMachine, Table } from '@quorate/core'
@@ -11,6 +8,7 @@ import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
 import { z } from 'zod'
 import { Relay } from '../support/relay.ts'
+import { createStandIn, listen } from '../support/stand-in.ts'
 import { waitUntil } from '../support/wait-until.ts'
 
 const machine = defineMachine({
@@ -238,7 +236,7 @@ const behindProxy = suite('behind a proxy without upgrades')
 /** Stands for a proxy and its node. @param probeMs time until it responds to a probe; `null`: never */
 async function openProxy(probeMs: number | null) {
   const counts = { handshakes: 0, openProbes: 0 }
-  const server = createServer((request, response) => {
+  const server = createStandIn((request, response) => {
     if (request.method === 'POST') return void response.end('{"result":0}')
     counts.openProbes += 1
     response.once('close', () => counts.openProbes--)
@@ -247,8 +245,7 @@ async function openProxy(probeMs: number | null) {
     counts.handshakes += 1
     socket.on('error', () => {}).end('HTTP/1.1 400 Bad Request\r\n\r\n')
   })
-  await once(server.listen(0, '127.0.0.1'), 'listening')
-  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+  const url = await listen(server)
   return { url, counts, [Symbol.dispose]: () => server.close().closeAllConnections() }
 }
 
