@@ -41,7 +41,7 @@ test('each call with the option signal rejects other forms, and shows the right 
   const group = await DevGroup.open(lockService, { log: null, limits: { deadlineMs: hangLimitMs } })
   await using _ = { [Symbol.asyncDispose]: () => group.close() }
   await using node = await startNode(lockService, { dev: true, port: 0, log: null })
-  const { replica } = group.node(1)
+  const { replica, service } = group.node(1)
   const client = { urls: [group.url(1)], responseTimeoutMs: hangLimitMs, deadlineMs: hangLimitMs }
   await using locks = new LockClient(client)
   await using jobs = new JobClient(client)
@@ -87,6 +87,8 @@ test('each call with the option signal rejects other forms, and shows the right 
     'Replica.releaseUpgrades': (options) => replica.releaseUpgrades(options),
     'Replica.resume': (options) => replica.resume(options),
     'Replica.with': (options) => replica.with(options),
+    'ServiceNode.identities.revoke': (options) => service.identities.revoke('a', undefined, options),
+    'ServiceNode.settings.change': (options) => service.settings.change('a', 1, 'me', options),
     'Session.open(calls).events': (options) => calls.events(options),
     'Session.open(calls).list': (options) => calls.list('a', {}, options).next(),
     'Session.open(calls).pages': (options) => calls.pages('a', {}, options).next(),

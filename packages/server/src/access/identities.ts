@@ -3,7 +3,7 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import type { CredentialInfo, IdentityInfo, Permissions } from '@quorate/client'
-import type { OnceOptions, Replica } from '@quorate/core'
+import { checkSignalOption, type OnceOptions, type Replica } from '@quorate/core'
 import { RequestError } from '../errors.ts'
 import { hashToken } from './tokens.ts'
 
@@ -200,6 +200,7 @@ export class Identities {
    * @throws {RequestError} `not-found`
    */
   async revoke(name: string, id?: string, call?: OnceOptions): Promise<IdentityInfo> {
+    checkSignalOption(call)
     for (const [sha256, holder] of this.#local)
       if (holder.name === name && id === undefined) this.#local.delete(sha256)
     const isRevoked = (credential: Credential): boolean => id === undefined || shortId(credential) === id

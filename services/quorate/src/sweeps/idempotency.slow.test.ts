@@ -22,20 +22,11 @@ const withoutKey: Readonly<Record<string, readonly string[]>> = {
     'POST /commands/locks/closeSession',
   ],
   'A copy asks for the state that the first request has made': [
-    'POST /commands/admin/drain',
-    'POST /commands/admin/resume',
-    'POST /commands/admin/holdUpgrades',
-    'POST /commands/admin/releaseUpgrades',
     'POST /commands/admin/delegate',
     'POST /commands/admin/endDelegation',
-    'POST /commands/admin/setSetting',
-    'POST /commands/admin/unsetSetting',
     'POST /commands/admin/changeVoters',
     'POST /commands/admin/createToken',
-    'POST /commands/admin/revoke',
     'POST /commands/admin/createPageToken',
-    'POST /commands/admin/enableTls',
-    'POST /commands/admin/disableTls',
     'POST /commands/cluster/createToken',
     'POST /commands/cluster/revokeToken',
     'POST /commands/cluster/claimInvitation',
@@ -66,6 +57,7 @@ test.after(() => stage.close())
 
 const titleOf = ({ method, template }: Route): string => `${method} ${template}`
 const acceptsKey = ({ headers }: Route): boolean => headers.includes('idempotency-key')
+const isAdmin = ({ template }: Route): boolean => template.startsWith('/commands/admin/')
 
 test('each route that changes something declares the header, or is known to need none', () => {
   const others = routes.filter((route) => !acceptsKey(route)).map(titleOf)
@@ -102,7 +94,7 @@ async function countCommands(): Promise<number> {
 
 test('with one key, a request has one effect and the same answer at two nodes', async () => {
   await using clients = new Clients(stage.url)
-  const keyed = routes.filter(acceptsKey)
+  const keyed = routes.filter((route) => acceptsKey(route) && !isAdmin(route))
   ok(keyed.length >= 12)
   for (const route of keyed) {
     const parts = { ...(await prepare(route, clients)), headers: { 'idempotency-key': stage.newName() } }
@@ -113,6 +105,35 @@ test('with one key, a request has one effect and the same answer at two nodes', 
     ok(first.status < 300, title)
     equal(second, first, title)
     is((await countCommands()) - before, 1, title)
+  }
+})
+
+test('with one key, a command of admin other than revoke has the same answer at two nodes', async () => {
+  const identity = stage.newName()
+  await stage.nodes.createToken(identity, { role: 'reader' })
+  const bodies: Readonly<Record<string, object | undefined>> = {
+    drain: { node: 3 },
+    resume: { node: 3 },
+    holdUpgrades: undefined,
+    releaseUpgrades: undefined,
+    setSetting: { name: 'locks.auditMax', value: 123 },
+    unsetSetting: { name: 'locks.auditMax' },
+    revoke: { identity },
+  }
+  // These would end plain HTTP for the other tests. The server's tls.slow.test.ts repeats them.
+  const testedElsewhere = ['enableTls', 'disableTls']
+  const keyed = routes.filter((route) => acceptsKey(route) && isAdmin(route))
+  const nameOf = ({ template }: Route): string => template.slice('/commands/admin/'.length)
+  equal(keyed.map(nameOf).toSorted(), [...Object.keys(bodies), ...testedElsewhere].toSorted())
+  for (const [name, body] of Object.entries(bodies)) {
+    const route = keyed.find((each) => nameOf(each) === name) as Route
+    const parts = { body, headers: { 'idempotency-key': stage.newName() } }
+    const first = await send(stage.nodes.url(1), route, parts)
+    ok(first.status < 300, `${name}: ${JSON.stringify(first)}`)
+    const second = await send(stage.nodes.url(2), route, parts)
+    // The identity is gone, so a copy cannot describe it again (C4.7 of docs/calls.md).
+    if (name === 'revoke') is(second.status, 404)
+    else equal(second, first, name)
   }
 })
 

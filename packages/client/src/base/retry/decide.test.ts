@@ -156,9 +156,15 @@ const rows: Readonly<Record<string, readonly [Setting, ...Step[]]>> = {
     ...[0, 50, 0, 100, 0, 200, 0, 400, 0, 800, 0, 1000].map((ms): Step => [0, refused, `leave, pause ${ms}`]),
   ],
   'C2.4 and C3.9: after a silence, a renewal searches alone, and does not pause': [
-    { policy: policies.renewal('gone', 0) },
+    { policy: policies.renewal('gone', 10_000) },
     [2, silent, 'searching, pause 0'],
     [2, refused, 'leave, pause 100'],
+  ],
+  "C3.9: a renewal's pause shrinks with the rest of its lease": [
+    { ...endless, policy: policies.renewal('gone', 3_000) },
+    ...[50, 100, 200, 400, 500].map((ms): Step => [1, refused, `leave, pause ${ms}`]),
+    [2, refused, 'leave, pause 250'],
+    [3, refused, 'leave, pause 50'],
   ],
   'C4.2: a rejection does not vouch for a copy without a number': [
     {},
@@ -215,7 +221,14 @@ function play(setting: Setting, steps: readonly Step[]): string[] {
   return steps.map(([seconds, reply]) => {
     const node = nodes[state.failures % urls] as Node
     const current = setting.isLeftBehind ? (nodes[urls] as Node) : node
-    const ended = { node, reply, isFallback, client: { all: nodes.slice(0, urls), current, hasMetNode } }
+    const sentAtMs = (reply === silent ? seconds - 1 : seconds) * 1000
+    const ended = {
+      node,
+      reply,
+      sentAtMs,
+      isFallback,
+      client: { all: nodes.slice(0, urls), current, hasMetNode },
+    }
     let decision = decide(Object.freeze(state), ended, seconds * 1000)
     if (decision.action === 'renew-credentials' && !setting.hasNewCredentials)
       decision = decide(decision.state, ended, seconds * 1000)

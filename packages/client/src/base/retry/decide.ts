@@ -7,7 +7,7 @@ import { NoResponse } from '../channels/transport.ts'
 import { decideOutcome, failureOf, hasResult, isFromNode, isUnavailable } from '../errors.ts'
 import type { NodeResponse, Outcome } from '../request.ts'
 import { backoffMs, backoffs } from './backoff.ts'
-import { following, type Policy, type Reaction, type Route } from './policies.ts'
+import { following, leaseShare, type Policy, type Reaction, type Route } from './policies.ts'
 import { isStalled, noStall, type Stall, type StallSign, updateStall } from './stall.ts'
 
 /** The facts of a call that never change. Times are on the clock of `performance.now()`. */
@@ -48,6 +48,8 @@ export interface RetryState {
 export interface AttemptResult {
   readonly node: Node
   readonly reply: NodeResponse | NoResponse
+  /** When the attempt started. */
+  readonly sentAtMs: number
   /** True if the node is one of the client's `fallbacks`, which have their own credentials. */
   readonly isFallback: boolean
   readonly client: {
@@ -180,7 +182,7 @@ function moveOn(
   const leavesNode = rejection === null && !isOverdue
   if (isOver(state, result, nowMs))
     return { action: 'give-up', state, leavesNode, response: rejection ?? findForeignError(state, result) }
-  return { action: 'move-on', state, leavesNode, pauseMs: choosePauseMs(state, result) }
+  return { action: 'move-on', state, leavesNode, pauseMs: choosePauseMs(state, result, nowMs) }
 }
 
 function recordFailure(
@@ -241,12 +243,16 @@ function findForeignError({ foreign }: RetryState, { client }: AttemptResult): N
 }
 
 /** C3.9 */
-function choosePauseMs(state: RetryState, result: AttemptResult): number {
+function choosePauseMs(state: RetryState, result: AttemptResult, nowMs: number): number {
   const rounds = countRounds(state, result)
   if (!Number.isInteger(rounds)) return 0
-  // The silence was pause enough, and the lease runs out.
-  if (state.terms.policy.kind === 'renewal' && result.reply instanceof Silence) return 0
-  return backoffMs(state.rejections > 0 ? backoffs.searching : backoffs.failing, rounds)
+  const { kind, leaseEndMs } = state.terms.policy
+  const backoff = state.rejections > 0 ? backoffs.searching : backoffs.failing
+  const pauseMs = backoffMs(backoff, rounds)
+  if (kind !== 'renewal') return pauseMs
+  // The lease runs out, so the time that the attempt has taken counts as a part of the pause.
+  const shareMs = Math.max(backoff.firstMs, (leaseEndMs - nowMs) * leaseShare.part)
+  return Math.max(0, Math.min(pauseMs, shareMs) - (nowMs - result.sentAtMs))
 }
 
 const isDenial = (response: NodeResponse | undefined): boolean =>

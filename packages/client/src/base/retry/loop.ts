@@ -26,7 +26,7 @@ import {
   startCall,
 } from './decide.ts'
 import { type EndedAttempt, LateResults } from './late-results.ts'
-import type { Policy } from './policies.ts'
+import { leaseShare, type Policy } from './policies.ts'
 
 /** The limits that a caller sets for one call. */
 export interface RetryOptions {
@@ -66,9 +66,6 @@ export type NextRequest = (previous: PreviousAttempt | null) => Request | Promis
 
 /** A node may be silent for one `responseTimeoutMs` at first, and in each further round for one more, up to this factor. */
 const timeoutFactorMax = 5
-
-/** The attempt of a renewal gets this part of the rest of its lease, but at least `msMin`. */
-const leaseShare = { part: 1 / 4, msMin: 250 }
 
 export class RetryLoop {
   readonly #nodes: Nodes
@@ -166,7 +163,13 @@ export class RetryLoop {
   #decide(ended: EndedAttempt): Decision {
     const { node, attempt, reply } = ended
     const nodes = this.#nodes
-    const result: AttemptResult = { node, reply, isFallback: nodes.isFallback(node), client: nodes }
+    const result: AttemptResult = {
+      node,
+      reply,
+      sentAtMs: attempt.sentAtMs,
+      isFallback: nodes.isFallback(node),
+      client: nodes,
+    }
     if (reply instanceof Silence) {
       this.#late ??= new LateResults()
       this.#late.add(ended)

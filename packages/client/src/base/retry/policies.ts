@@ -44,6 +44,9 @@ export interface Policy {
   readonly leaseEndMs: number
 }
 
+/** An attempt of a renewal, and a pause, get this part of the rest of its lease. The attempt gets at least `msMin`. */
+export const leaseShare = { part: 1 / 4, msMin: 250 } as const
+
 const plain: Policy = {
   kind: 'call',
   reactions: { otherwise: 'return' },

@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type { Setting, SettingValue } from '@quorate/client'
 import { type ConfigProblem, type LiveConfig, liveConfig, tuneReplica } from '@quorate/cmap-config'
 import { describeProblems, type GroupSection } from '@quorate/cmap-config/internal'
-import { type OnceOptions, QuorateError } from '@quorate/core'
+import { checkSignalOption, type OnceOptions, QuorateError } from '@quorate/core'
 import leven from 'leven'
 import type { z } from 'zod'
 import { RequestError } from '../../errors.ts'
@@ -174,6 +174,7 @@ export class Settings {
     by: string,
     call: OnceOptions = { deadlineMs: this.#host.replica.status.leaseMs },
   ): Promise<Setting> {
+    checkSignalOption(call)
     await this.#findSection(name).change(name, value, by, call)
     return this.get(name)
   }
