@@ -1,9 +1,11 @@
 // The faults of a simulated service. Each leaves a majority reachable, and is over when its promise resolves.
 
+import { inspect } from 'node:util'
 import { Rejection, type SettingValue } from '@quorate/core'
 import type { Service } from '@quorate/server'
 import type { Random } from '../../simulate/world/random.ts'
 import type { VirtualProcess } from '../process.ts'
+import type { Bugs } from './bugs.ts'
 import { chooseOtherSetting } from './other-settings.ts'
 import type { ServiceFault } from './plan.ts'
 import { RunFailure } from './report.ts'
@@ -22,6 +24,7 @@ interface FaultContext {
   /** Lets the callers act many times concurrently. */
   burst(): Promise<unknown>
   readonly upgrade: Service
+  readonly bugs: Bugs
 }
 
 interface Fault {
@@ -135,7 +138,7 @@ export const faults: Readonly<Record<ServiceFault, Fault>> = {
   /** An operator changes one of the machine's settings, and later changes it back. */
   settings: {
     target: 'ring',
-    async cause({ cluster, nodeid, random, last }) {
+    async cause({ cluster, nodeid, random, last, bugs }) {
       const sections = cluster.service(nodeid).replica.settingsSections
       const section = sections.length === 0 ? undefined : random.pick(sections)
       const [name, value] = (section && chooseOtherSetting(section, random)) ?? []
@@ -145,8 +148,10 @@ export const faults: Readonly<Record<ServiceFault, Fault>> = {
         cluster
           .callNode(nodeid, () => section.change({ [name]: to }, {}, {}))
           .catch((error) => {
-            // `onSettings` may reject a value. If it has a bug, the observer of the log fails the run.
-            if (!(error instanceof Rejection) && error.code !== 'CommandFailed') throw error
+            if (error.code === 'CommandFailed')
+              bugs.report('onSettings has thrown an error', inspect(error.cause))
+            // `onSettings` may reject a value.
+            else if (!(error instanceof Rejection)) throw error
           })
       await set(value)
       await last(15_000)

@@ -371,6 +371,7 @@ export class Run<S extends AnyService> implements SimulatedRun {
       nodeid,
       client: actor?.process ?? clock.root,
       upgrade: this.#service,
+      bugs: this.#observer.bugs,
       last: (ms) => clock.advance(random.below(this.isHarsh && random.oneIn(3) ? 40_000 : ms)),
       burst: () => this.#burst(),
     })
