@@ -199,7 +199,11 @@ export class Identities {
    *
    * @throws {RequestError} `not-found`
    */
-  async revoke(name: string, id?: string, call?: OnceOptions): Promise<IdentityInfo> {
+  async revoke(
+    name: string,
+    id?: string,
+    call: OnceOptions = { deadlineMs: this.#deadlineMs() },
+  ): Promise<IdentityInfo> {
     checkSignalOption(call)
     for (const [sha256, holder] of this.#local)
       if (holder.name === name && id === undefined) this.#local.delete(sha256)
