@@ -45,7 +45,7 @@ export interface Policy {
 }
 
 /** An attempt of a renewal, and a pause, get this part of the rest of its lease. The attempt gets at least `msMin`. */
-export const leaseShare = { part: 1 / 4, msMin: 250 } as const
+export const leaseShare = { part: 0.25, msMin: 250 } as const
 
 const plain: Policy = {
   kind: 'call',
