@@ -48,7 +48,7 @@ export interface RetryState {
 export interface AttemptResult {
   readonly node: Node
   readonly reply: NodeResponse | NoResponse
-  /** When the attempt started. */
+  /** Start of the attempt, on the clock of `performance.now()`. */
   readonly sentAtMs: number
   /** True if the node is one of the client's `fallbacks`, which have their own credentials. */
   readonly isFallback: boolean

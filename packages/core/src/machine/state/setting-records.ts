@@ -17,13 +17,13 @@ export interface SettingOrigin {
 
 /** Exists once a setting has been changed. */
 export interface SettingRecord {
-  /** How often the setting was set, even to the same value, or changed by a migration. */
+  /** Number of changes. It includes those by a migration, and those that set the same value again. */
   readonly count: number
   /** Origin of the last change. Missing if the application or a migration made it. */
   readonly origin?: SettingOrigin | undefined
 }
 
-/** What a change says about one setting, besides its value. */
+/** The origin and the expected count of one setting in a change. */
 export interface SettingDetails {
   readonly origin?: SettingOrigin
   /** The whole change applies only if the setting has this count. A setting that was never changed has 0. */
