@@ -292,13 +292,23 @@ test('requests that would exceed the configured limits are refused', () => {
   const { settings } = stage.state
   stage.submit.$settings({ ...settings, requestsPerSessionMax: 2, waitersPerLockMax: 1, locksMax: 3 })
   acquire(stage, 'a', exclusive('x'))
-  isRejected(() => ask(stage, 'a', [exclusive('y'), exclusive('z')], { id: '2' }), 'too-many-requests')
   acquire(stage, 'a', exclusive('y'), { id: '2' })
   isRejected(() => ask(stage, 'a', exclusive('z'), { id: '3' }), 'too-many-requests')
   enqueue(stage, 'b', exclusive('x'))
   isRejected(() => ask(stage, 'c', exclusive('x')), 'too-many-waiters')
   acquire(stage, 'c', exclusive('z'))
   isRejected(() => ask(stage, 'c', exclusive('more'), { id: '2' }), 'too-many-locks')
+})
+
+test("a session's record changes when it loses a lock, but not when it acquires or releases one", () => {
+  const stage = stageOf('a')
+  const { sessions } = stage.state
+  acquire(stage, 'a', exclusive('x'))
+  acquire(stage, 'a', exclusive('y'), { id: '2' })
+  stage.submit.release({ session: 'a', id: '2' })
+  equal(stage.state.sessions.changesSince(sessions), [])
+  stage.submit.forceRelease({ lock: 'x', by: 'root' })
+  is(stage.state.sessions.changesSince(sessions).length, 1)
 })
 
 test('the data of a rejection names the lock', () => {

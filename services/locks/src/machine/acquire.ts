@@ -5,7 +5,14 @@ import { type Cycle, findCycle } from './deadlock.ts'
 import type { LockContext } from './events.ts'
 import { drop, grant, grantNext, isExpired, isGrantable, reentered, waitTimer } from './grant.ts'
 import { checkName, checkValue, idLengthMax, reject } from './rejections.ts'
-import { type ReadonlyLockState, type Request, requestKey, type Session, type Want } from './state.ts'
+import {
+  countRequests,
+  type ReadonlyLockState,
+  type Request,
+  requestKey,
+  type Session,
+  type Want,
+} from './state.ts'
 import { checkKind, type Draft, enqueue, holdOf, lockOf, unhold } from './tables.ts'
 
 /** Maximum number of locks in one request, so that no request takes long to apply. */
@@ -152,7 +159,9 @@ function makeRequest(
   const sequence = state.lastSequence + 1
   const wants = given.map(knownFields)
   const isReentrant = reentrant === true
-  return { session, id, owner, wants, isReentrant, value, sequence, tokens: null, sinceMs }
+  const request = { session, id, owner, wants, isReentrant, value, sequence, tokens: null, sinceMs, bytes: 0 }
+  request.bytes = bytesOfRequest(request)
+  return request
 }
 
 /** Copies only the known fields. Other fields would use memory for which the client is not charged. */
@@ -187,15 +196,15 @@ function checkMode(want: Want): void {
     )
 }
 
-function checkBounds(state: Draft, { requests, client }: Session, request: Request, ctx: LockContext): void {
+function checkBounds(state: Draft, { client }: Session, request: Request, ctx: LockContext): void {
   const { wants } = request
   const { locks } = state
   const { requestsPerSessionMax, locksMax } = state.settings
-  checkBytes(state, client, bytesOfRequest(request), ctx)
-  if (requests + wants.length > requestsPerSessionMax)
+  checkBytes(state, client, request.bytes, ctx)
+  if (countRequests(state, request.session) >= requestsPerSessionMax)
     reject(
       'too-many-requests',
-      `The session uses ${requests} of ${requestsPerSessionMax} locks (requestsPerSessionMax): release some first`,
+      `The session already has ${requestsPerSessionMax} requests (requestsPerSessionMax): release some locks first`,
     )
   const added = wants.filter(({ lock }) => !locks.has(lock)).length
   if (added > 0 && locks.size + added > locksMax)
@@ -203,8 +212,9 @@ function checkBounds(state: Draft, { requests, client }: Session, request: Reque
 }
 
 function checkWant(state: Draft, request: Request, want: Want): void {
-  checkKind(lockOf(state, want.lock), want)
-  if (want.mode !== 'exclusive' || reentered(state, request, want) !== undefined) return
+  const lock = lockOf(state, want.lock)
+  checkKind(lock, want)
+  if (want.mode !== 'exclusive' || lock.holders === 0 || reentered(state, request, want) !== undefined) return
   if (holdOf(state, request, want.lock, 'shared')?.want.mode === 'shared')
     reject(
       'upgrade-rejected',

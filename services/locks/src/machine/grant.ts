@@ -41,22 +41,26 @@ export function grantNext(state: Draft, ctx: LockContext, changed: Iterable<stri
 /** Grants a request, or drops it if its session has expired. Returns `false` if it must go on waiting. */
 function settle(state: Draft, ctx: LockContext, request: Request): boolean {
   if (isExpired(state, request.session, ctx)) drop(state, ctx, request, 'session-ended')
-  else if (isGrantable(state, request, ctx.now)) grant(state, ctx, request)
-  else return false
+  else if (isGrantable(state, request, ctx.now)) {
+    ctx.cancel(waitTimer(request))
+    grant(state, ctx, request)
+  } else return false
   return true
 }
 
-function first({ queues, requests }: Draft, lock: string): Request | undefined {
-  for (const [, key] of queues.prefix(lockPrefix(lock), { limit: 1 })) return requests.get(key)
+function first(state: Draft, lock: string): Request | undefined {
+  if (lockOf(state, lock).waiters === 0) return undefined
+  for (const [, key] of state.queues.prefix(lockPrefix(lock), { limit: 1 })) return state.requests.get(key)
   return undefined
 }
 
 /** Returns whether a request can have all its locks now. */
 export function isGrantable(state: Draft, request: Request, nowMs: number): boolean {
   return request.wants.every((want) => {
-    const { lock } = want
     if (reentered(state, request, want) !== undefined) return true
-    return !state.paused && isFirst(state, lock, request.sequence) && fits(lockOf(state, lock), want, nowMs)
+    const lock = lockOf(state, want.lock)
+    if (state.paused || !fits(lock, want, nowMs)) return false
+    return lock.waiters === 0 || isFirst(state, want.lock, request.sequence)
   })
 }
 
@@ -69,7 +73,6 @@ function isFirst({ queues }: Draft, lock: string, sequence: number): boolean {
 export function grant(state: Draft, ctx: LockContext, request: Request): readonly number[] {
   const tokens = request.wants.map((want) => reentered(state, request, want) ?? nextToken(state, ctx))
   hold(state, { ...request, sinceMs: ctx.now }, tokens)
-  ctx.cancel(waitTimer(request))
   const { session, id } = request
   ctx.emit({ type: 'granted', session, id, tokens })
   return tokens

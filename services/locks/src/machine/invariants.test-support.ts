@@ -2,7 +2,7 @@
 // the results with the counts that the reducers keep.
 
 import { bytesOfDelay, bytesOfRequest, bytesOfSession, bytesOfValue } from './budgets.ts'
-import { type ReadonlyLockState, type Request, tokenKey } from './state.ts'
+import { countRequests, type ReadonlyLockState, type Request, tokenKey } from './state.ts'
 import { lockOf, permitsOf } from './tables.ts'
 
 /** The part of the state that the invariants concern. */
@@ -40,9 +40,9 @@ export function assertInvariants(state: Seen, when: string, nowMs: number): void
   checkTokenTable(state, requests, check)
   for (const { session } of requests)
     check(sessionOf(state, session) !== undefined, 'a request has outlived its session')
-  for (const [id, { requests: counted }] of [...state.sessions, ...state.ended]) {
-    const own = requests.filter(({ session }) => session === id).flatMap(({ wants }) => wants)
-    check(counted === own.length, `session '${id}' has a wrong count of requests`)
+  for (const [id] of [...state.sessions, ...state.ended]) {
+    const own = requests.filter(({ session }) => session === id)
+    check(countRequests(state, id) === own.length, `session '${id}' has a wrong count of requests`)
   }
   for (const [id, { expiresAtMs }] of state.sessions)
     check(expiresAtMs > nowMs, `session '${id}' has outlived its lease`)

@@ -139,10 +139,12 @@ export function revoke(
   lockDelayMs: number,
 ): void {
   const { session, id } = request
-  const { client } = (state.sessions.get(session) ?? state.ended.get(session)) as Session
+  const sessions = state.sessions.has(session) ? state.sessions : state.ended
+  const record = sessions.get(session) as Session
+  sessions.set(session, { ...record, losses: record.losses + 1 })
   unhold(state, request)
   if (lockDelayMs > 0)
-    for (const lock of locksOf(request)) delayLock(state, ctx, lock, ctx.now + lockDelayMs, client)
+    for (const lock of locksOf(request)) delayLock(state, ctx, lock, ctx.now + lockDelayMs, record.client)
   ctx.emit({ type: 'lost', session, id, reason })
 }
 
@@ -176,7 +178,7 @@ function makeSession(state: Draft, input: OpenSessionInput, ctx: LockContext): S
     ttlMs: lease,
     hasDefaultTtl: input.ttlMs === null,
     expiresAtMs: ctx.now + lease,
-    requests: 0,
+    losses: 0,
     generation: 0,
     lockDelayMs: Math.round(Math.min(lockDelayMs, state.settings.lockDelayMsMax)),
   }

@@ -35,7 +35,10 @@ export const settings = z
     ).meta(advanced),
     sessionsMax: count(50_000, 'Number of sessions', timersOf.sessions).meta(advanced),
     sessionsPerClientMax: count(1_000, 'Sessions of one client'),
-    requestsPerSessionMax: count(1_000, 'Locks that a session may hold or wait for').meta(advanced),
+    requestsPerSessionMax: count(
+      1_000,
+      'Requests that a session may have, whether they hold locks or wait',
+    ).meta(advanced),
     waitersPerLockMax: count(1_000, 'Requests that may wait for one lock').meta(advanced),
     waitersMax: count(100_000, 'Requests that may wait, for all locks together', timersOf.waiters).meta(
       advanced,

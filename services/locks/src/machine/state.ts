@@ -18,8 +18,11 @@ export interface Session {
   readonly expiresAtMs: number
   /** How long its locks stay blocked if it expires or is ended by an operator; 0 frees them immediately. */
   readonly lockDelayMs: number
-  /** Number of locks that it holds or waits for. */
-  readonly requests: number
+  /**
+   * Number of requests that were taken away from it. Acquiring and releasing leave this record unchanged, so a watch of
+   * the record wakes for losses, but not for every lock.
+   */
+  readonly losses: number
   /** Highest generation in its commands so far. A command with a lower one is rejected: see `RequestName`. */
   readonly generation: number
 }
@@ -62,6 +65,8 @@ export interface Request {
   readonly tokens: readonly number[] | null
   /** Cluster time at which it was granted or, while it waits, at which it started to wait. */
   readonly sinceMs: number
+  /** Estimated memory for which its client is charged: see `bytesOfRequest`. */
+  readonly bytes: number
 }
 
 /** Record of a lock that is in use: somebody holds it or waits for it, or it is blocked or has values. */
@@ -188,6 +193,10 @@ export const separator = '\0'
 
 /** Key of a request. Tables are sorted by key, so the requests of a session are neighbours. */
 export const requestKey = (session: string, id: string): string => `${session}${separator}${id}`
+
+/** Returns the number of a session's requests, both granted and waiting. */
+export const countRequests = ({ requests }: Pick<ReadonlyLockState, 'requests'>, session: string): number =>
+  requests.count({ from: requestKey(session, ''), below: `${session}\x01` })
 
 /** Key of a request by owner. The requests of an owner are neighbours. */
 export const ownerKey = ({ session, owner, id }: Pick<Request, 'session' | 'owner' | 'id'>): string =>

@@ -2,7 +2,7 @@
 // granted one among their holders. The record of a lock counts both. An unused lock has no record.
 
 import type { DraftState, WithSettings } from '@quorate/core'
-import { bytesOfDelay, bytesOfRequest, charge } from './budgets.ts'
+import { bytesOfDelay, charge } from './budgets.ts'
 import type { LockContext } from './events.ts'
 import { reject } from './rejections.ts'
 import type { settings } from './settings.ts'
@@ -26,12 +26,10 @@ export type Draft = WithSettings<DraftState<LockState>, typeof settings>
 
 const keyOf = ({ session, id }: Request): string => requestKey(session, id)
 
-/** Counts a request in its session, once for each of its locks, and in the memory that its client uses. */
-function count(state: Draft, request: Request, by: 1 | -1): void {
-  const sessions = state.sessions.has(request.session) ? state.sessions : state.ended
-  const session = sessions.get(request.session) as Session
-  sessions.set(request.session, { ...session, requests: session.requests + by * request.wants.length })
-  charge(state, session.client, by * bytesOfRequest(request))
+/** Counts a request in the memory that its client uses. */
+function count(state: Draft, { session, bytes }: Request, by: 1 | -1): void {
+  const { client } = (state.sessions.get(session) ?? state.ended.get(session)) as Session
+  charge(state, client, by * bytes)
 }
 
 export function* requestsOf({ requests }: Draft, session: string): Iterable<Request> {

@@ -20,7 +20,8 @@ export function proclaim(state: Draft, input: ProclaimInput, ctx: LockContext): 
   checkValue(input.value)
   const request = { ...before, value: input.value }
   const { client } = state.sessions.get(input.session) as Session
-  const more = bytesOfRequest(request) - bytesOfRequest(before)
+  request.bytes = bytesOfRequest(request)
+  const more = request.bytes - before.bytes
   checkBytes(state, client, more, ctx)
   charge(state, client, more)
   state.requests.set(requestKey(input.session, input.id), request)

@@ -5,6 +5,7 @@ import { pageLengthMax } from '@quorate/server/conventions'
 import { type RequestName, statusOf } from '../machine/acquire.ts'
 import { reject } from '../machine/rejections.ts'
 import {
+  countRequests,
   lockPrefix,
   type ReadonlyLockState,
   type Request,
@@ -109,6 +110,7 @@ export function showSession(state: ReadonlyLockState, name: string): SessionDeta
   return {
     session: name,
     ...session,
+    requests: countRequests(state, name),
     requestList: requests.map(([, { id, owner, wants, value, tokens }]) => ({
       id,
       owner,

@@ -76,7 +76,9 @@ export const requestCommands = {
         const scope = call.scope('locks')
         rejectDeadlock({ steps: steps.filter(({ lock }) => scope.has(lock)), length })
       }
-      return asked.status === 'none' ? asked : waitWhile('waiting', input, call)
+      if (asked.status === 'waiting') return waitWhile('waiting', input, call)
+      // An operator may have taken the locks away in the same log entry.
+      return asked.status === 'none' ? asked : showStatus(call.node.state, input)
     },
   }),
 

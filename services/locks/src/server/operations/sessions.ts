@@ -8,6 +8,7 @@ import { z } from 'zod'
 import type { LockEvent } from '../../machine/events.ts'
 import { name } from '../../machine/names.ts'
 import { applicationLengthMax } from '../../machine/sessions.ts'
+import { countRequests } from '../../machine/state.ts'
 import { checkOwner, checkReader, define, sessionName } from '../define.ts'
 import { application, milliseconds, prefix, session, tokens, value, want } from '../schemas.ts'
 import { showSession } from '../state-info.ts'
@@ -24,7 +25,7 @@ const sessionInfo = z
     application,
     ...lease.shape,
     lockDelayMs: z.number(),
-    requests: z.number().describe('Number of locks that are held or waited for'),
+    requests: z.number().describe('Number of its requests, whether they hold locks or wait'),
   })
   .meta({ title: 'SessionInfo', description: 'A session in a list' })
 
@@ -123,7 +124,7 @@ export const sessionQueries = {
       call.page(
         page,
         ({ sessions }) => sessions.prefix(page.prefix),
-        (found, session) => ({ session, ...found }),
+        (found, session, state) => ({ session, ...found, requests: countRequests(state, session) }),
       ),
   }),
 
