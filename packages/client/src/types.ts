@@ -1461,7 +1461,7 @@ export interface SessionInfo {
   /** Cluster time until which the session lasts at least. */
   readonly expiresAtMs: number
   readonly lockDelayMs: number
-  /** Number of locks that are held or waited for. */
+  /** Number of its requests, whether they hold locks or wait. */
   readonly requests: number
 }
 
