@@ -48,8 +48,8 @@ export interface ReplicaLimits {
   readonly retainedEntriesMax: number
   readonly retainedBytesMax: number
   /**
-   * With storage: a new snapshot is written once the log exceeds both this size and that of the last snapshot. A restart
-   * replays the log since that snapshot, so a larger value makes it slower.
+   * With storage: a new snapshot is written once the log exceeds both this size and a quarter of the last snapshot. A
+   * restart replays the log since that snapshot, so a larger value makes it slower.
    */
   readonly logBytesMax: number
   /** Bytes of one CHUNK, and of one chunk of a stored snapshot. */

@@ -27,6 +27,12 @@ interface NextChunk extends SnapshotChunk {
   readonly last: boolean
 }
 
+/**
+ * Size that the log may reach, as a share of the last snapshot. A restart takes about ten times as long to replay a byte
+ * of the log as to restore a byte of a snapshot, so the log has to be the smaller part.
+ */
+const logShareMax = 1 / 4
+
 /** Keeps the stored log short: decides when to store a new snapshot, and encodes it (R9.7). */
 export class Compaction {
   /** Index of the newest snapshot on disk; 0 if there is none. */
@@ -69,7 +75,8 @@ export class Compaction {
   ): boolean {
     if (this.#writing !== null || this.logBytes === 0) return false
     if (version > this.#version) return true
-    return this.logBytes > Math.max(logBytesMax, this.#snapshotBytes) || nowMs - this.#beganMs > snapshotMs
+    if (nowMs - this.#beganMs > snapshotMs) return true
+    return this.logBytes > Math.max(logBytesMax, logShareMax * this.#snapshotBytes)
   }
 
   begin(at: Position, encoder: ChunkEncoder, nowMs: number, version: number): void {

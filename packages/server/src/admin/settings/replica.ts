@@ -12,7 +12,8 @@ const descriptions = {
     backlogBytesMax: 'Bytes that may wait for the disk. At least openBytesMax for each voter',
     retainedEntriesMax: 'Log entries that are kept in memory for nodes that catch up',
     retainedBytesMax: 'Bytes of the log entries that are kept in memory',
-    logBytesMax: 'A snapshot is written once the log on disk exceeds this size and that of the last snapshot',
+    logBytesMax:
+      'A snapshot is written once the log on disk exceeds this size and a quarter of the last snapshot',
     openCommandsMax: 'Commands that this node has in flight. Reads have the same limit',
     openBytesMax: 'Bytes of the commands that this node has in flight',
     unreadEventsMax: "Events of the machine that a reader in this node's process may leave unread",
