@@ -20,7 +20,7 @@ import { zookeeper } from './support/servers/zookeeper.ts'
 
 const sizes = { keys: 50_000, missedMb: 40, restMs: 20_000, busyMs: 60_000 }
 const efforts: Efforts<Effort> = {
-  thorough: { ...sizes, trials: 5, slowTrials: 3, warmUpMs: 1500, measureMs: 5000 },
+  thorough: { ...sizes, trials: 3, slowTrials: 3, warmUpMs: 1500, measureMs: 5000 },
   quick: { ...sizes, trials: 1, slowTrials: 1, warmUpMs: 1500, measureMs: 1000 },
   smoke: {
     keys: 1000,
