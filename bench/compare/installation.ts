@@ -3,7 +3,7 @@
 
 import { readFileSync } from 'node:fs'
 import type { ClusterNode } from '@quorate/testkit'
-import { totemSettings } from 'quorate'
+import { pingIntervalMs, totemSettings } from 'quorate'
 import { BenchCluster, type BenchClusterOptions } from '../support/bench-cluster.ts'
 import { run } from '../support/compile.ts'
 import { eventually } from '../support/eventually.ts'
@@ -50,6 +50,9 @@ export class Installation {
       configure(conf) {
         for (const [key, value] of Object.entries({ ...totemSettings, ...totem }))
           conf.set(`totem.${key}`, value)
+        conf
+          .set('totem.interface.0.linknumber', 0)
+          .set('totem.interface.0.knet_ping_interval', pingIntervalMs)
         // No system compacts its history during a run, and one client makes all puts.
         conf.set('quorate.store.bytesPerClientMax', 2 ** 30)
         conf.set('quorate.limits.stateBytesMax', 2 ** 31)

@@ -57,6 +57,13 @@ export const totemSettings = {
 }
 
 /**
+ * Interval of knet's pings on each link of a new cluster, in milliseconds. With Corosync's default, a quarter of `token`,
+ * a host that freezes for 450 ms often loses its link, and the group stalls for twice as long. `knet_ping_timeout` keeps
+ * its default, because a longer timeout would delay the switch to a second link.
+ */
+export const pingIntervalMs = 100
+
+/**
  * Returns the corosync.conf of a new cluster. It has no `config_version`. With one, the Corosync of a host that has
  * missed a change would exit, and its service could not start to fetch the change.
  *
@@ -71,12 +78,15 @@ export function formatFirstConf(
   const totem = Object.entries({ ...totemSettings, token: tokenMs }).map(
     ([key, value]) => `  ${key}: ${value}`,
   )
+  const interfaces = addresses.map(
+    (_, link) => `  interface {\n    linknumber: ${link}\n    knet_ping_interval: ${pingIntervalMs}\n  }`,
+  )
   return `${managedMark}, which adds and removes nodes. Without this line, it never edits the file.
 # You may change everything else, in the same way on all hosts.
 totem {
   version: 2
   cluster_name: ${formatClusterName(clusterId)}
-${totem.join('\n')}
+${[...totem, ...interfaces].join('\n')}
 }
 nodelist {
   node {
