@@ -1,4 +1,4 @@
-// Two hosts on real daemons, each of which is forced while the other is off (docs/protocol.md, "Sibling generations").
+// Two hosts on real daemons, each of which is forced while the other is off (docs/protocol/recovery.md).
 // The operator does only what `quorate status` prints.
 
 import { join } from 'node:path'

@@ -84,7 +84,7 @@ type Play = (group: Group) => Promise<void>
 
 const onGroup = (play: Play) => () => new Group().run(play)
 
-/** Tests a rule of docs/protocol.md: `play` must succeed, but fail on replicas with the seeded fault. */
+/** Tests a rule of docs/protocol: `play` must succeed, but fail on replicas with the seeded fault. */
 function testRule(name: string, fault: SeededFault, play: Play): void {
   test(name, onGroup(play))
   test(`… which fails with the seeded fault '${fault}'`, async () => {

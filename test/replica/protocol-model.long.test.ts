@@ -33,7 +33,7 @@ const harms = {
 }
 
 for (const [model, harm] of Object.entries(harms)) {
-  copyFileSync(join(root, 'docs', model), join(cwd, model))
+  copyFileSync(join(root, 'docs/protocol', model), join(cwd, model))
 
   test(`no schedule of ${model} ${harm}`, async () => {
     const report = await verify(model, [], ['-safety', '-O2', '-m10000000'])

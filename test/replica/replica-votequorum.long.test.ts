@@ -1,4 +1,4 @@
-// The policy `votequorum` on real corosync (docs/protocol.md, R5.20 to R5.22). A quorate ring is not enough to commit:
+// The policy `votequorum` on real corosync (docs/protocol, R5.20 to R5.22). A quorate ring is not enough to commit:
 // lost nodes must also be reported as fenced. The first cluster has `two_node`, the second one `last_man_standing`.
 
 import { CorosyncCluster } from '@quorate/testkit'

@@ -1,4 +1,4 @@
-// Seeded faults in the rules by which replicas perform effects (docs/protocol.md, section 14).
+// Seeded faults in the rules by which replicas perform effects (docs/protocol/effects.md).
 
 import type { FaultyRule } from './faulty-rule.ts'
 

@@ -1,4 +1,4 @@
-// Seeded faults in the rules that hold within an epoch (docs/protocol.md, mostly sections 7 to 12).
+// Seeded faults in the rules that hold within an epoch (docs/protocol).
 
 import type { FaultyRule } from './faulty-rule.ts'
 

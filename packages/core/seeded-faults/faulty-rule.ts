@@ -10,7 +10,7 @@ export interface SourceEdit {
 }
 
 export interface FaultyRule extends SourceEdit {
-  /** Number of the rule in docs/protocol.md. */
+  /** Number of the rule in docs/protocol. */
   readonly rule: string
   /** Behaviour of a replica with the fault. */
   readonly fault: string

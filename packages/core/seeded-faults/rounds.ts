@@ -1,4 +1,4 @@
-// Seeded faults in the rules by which members start an epoch (docs/protocol.md, mostly sections 2, 5 and 6).
+// Seeded faults in the rules by which members start an epoch (docs/protocol).
 
 import type { FaultyRule } from './faulty-rule.ts'
 

@@ -1,4 +1,4 @@
-// Seeded faults in the rules by which a group changes its voters (docs/protocol.md, "Changing the voters").
+// Seeded faults in the rules by which a group changes its voters (docs/protocol/voters.md).
 
 import type { FaultyRule } from './faulty-rule.ts'
 

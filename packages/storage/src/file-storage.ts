@@ -1,5 +1,5 @@
 // The storage of a replica. While one batch of writes goes to disk, later writes wait for the next batch.
-// Design: docs/protocol.md, section 9.
+// Design: docs/protocol, "Disk".
 
 import { setImmediate as turn } from 'node:timers/promises'
 import type { Storage } from '@quorate/core'

@@ -1,5 +1,5 @@
 // The daemon of one node, in the model of Corosync that the in-memory network and the simulator share. It follows
-// corosync's exec/cpg.c, and reproduces F1 to F10 of docs/protocol.md. The model does nothing on its own: the
+// corosync's exec/cpg.c, and reproduces F1 to F10 of docs/protocol. The model does nothing on its own: the
 // network or the simulator decides when rings form, and when a daemon sends, receives, and agrees on members (`sync`).
 
 import { Fifo } from '../fifo.ts'

@@ -1,5 +1,5 @@
 // The rings of the modelled Corosync, with the packets that daemons broadcast in them. This follows corosync's
-// exec/totemsrp.c. For F2, F4 and F5, see docs/protocol.md.
+// exec/totemsrp.c. For F2, F4 and F5, see docs/protocol.
 
 import { Fifo } from '../fifo.ts'
 import type { Member, RingId } from '../ports/transport.ts'

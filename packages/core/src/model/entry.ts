@@ -1,4 +1,4 @@
-// Log entries, their positions, and the chain that identifies a log's content (docs/protocol.md, section 2).
+// Log entries, their positions, and the chain that identifies a log's content (docs/protocol, "Terms").
 
 import { digestOf, join53, mix } from '../digest.ts'
 import type { Ballot } from './ballot.ts'

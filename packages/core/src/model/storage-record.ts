@@ -1,4 +1,4 @@
-// The record that a replica stores beside its log and its snapshot (docs/protocol.md, section 3).
+// The record that a replica stores beside its log and its snapshot (docs/protocol, "State of a replica").
 
 import type { Ballot } from './ballot.ts'
 import type { Index, Participant } from './entry.ts'

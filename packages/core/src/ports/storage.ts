@@ -1,4 +1,4 @@
-// The storage port: the interface between a replica and its disk. See "Disk" in docs/protocol.md.
+// The storage port: the interface between a replica and its disk. See "Disk" in docs/protocol.
 
 import type { Entry, Index, Position } from '../model/entry.ts'
 import type { StorageRecord } from '../model/storage-record.ts'

@@ -1,4 +1,4 @@
-// The everyday path: a delivered PROPOSE becomes the next entry of the log (docs/protocol.md, "In the epoch").
+// The everyday path: a delivered PROPOSE becomes the next entry of the log (docs/protocol, "In the epoch").
 
 import { sameBallot } from '../model/ballot.ts'
 import type { Participant, ProposedBody } from '../model/entry.ts'

@@ -1,4 +1,4 @@
-// Catching up under load, beyond limits, and from donors that fail or have other limits (docs/protocol.md, section 8).
+// Catching up under load, beyond limits, and from donors that fail or have other limits (docs/protocol, "Catching up").
 
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'

@@ -1,4 +1,4 @@
-// Decides which messages count in an epoch, and when enough voters have responded (docs/protocol.md, section 7).
+// Decides which messages count in an epoch, and when enough voters have responded (docs/protocol, "Acks and commit").
 
 import { type Ballot, sameBallot } from '../model/ballot.ts'
 import type { Participant } from '../model/entry.ts'

@@ -1,4 +1,4 @@
-// Comparing the states of replicas (docs/protocol.md, "Digests"). A difference reveals a machine that is not
+// Comparing the states of replicas (docs/protocol/invariants.md). A difference reveals a machine that is not
 // deterministic, or memory that does not return what was written.
 
 import type { EntryBody, Index, Participant } from '../model/entry.ts'

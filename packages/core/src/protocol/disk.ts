@@ -1,4 +1,4 @@
-// The writes of a replica, and the messages that wait for them (docs/protocol.md, section 9).
+// The writes of a replica, and the messages that wait for them (docs/protocol, "Disk").
 
 import { compareBallots } from '../model/ballot.ts'
 import type { StorageRecord } from '../model/storage-record.ts'

@@ -1,4 +1,4 @@
-// Helping joiners to catch up (docs/protocol.md, section 8).
+// Helping joiners to catch up (docs/protocol, "Catching up").
 
 import { RunningDigest } from '../digest.ts'
 import { sameBallot } from '../model/ballot.ts'

@@ -1,6 +1,6 @@
 // Acks and commit: what a replica acks, and which acks count. Acks are multicast, so a voter also receives and counts
 // its own. A voter that has left an epoch cannot know exactly which of its acks the others have counted. Instead, it
-// keeps two bounds, `certain` and `possible` (docs/protocol.md, section 7).
+// keeps two bounds, `certain` and `possible` (docs/protocol, "Acks and commit").
 
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'

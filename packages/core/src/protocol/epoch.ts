@@ -1,4 +1,4 @@
-// Adopting an epoch, acks and commit (docs/protocol.md, sections 5 and 7).
+// Adopting an epoch, acks and commit (docs/protocol, "Acks and commit").
 
 import { type Ballot, sameBallot } from '../model/ballot.ts'
 import {

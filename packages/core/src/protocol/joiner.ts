@@ -1,4 +1,4 @@
-// Catching up with the help of donors (docs/protocol.md, section 8).
+// Catching up with the help of donors (docs/protocol, "Catching up").
 
 import { RunningDigest } from '../digest.ts'
 import { sameBallot } from '../model/ballot.ts'

@@ -1,4 +1,4 @@
-// The proposals of this replica: its clients' commands, TICKs and CLOCKs (docs/protocol.md, section 10).
+// The proposals of this replica: its clients' commands, TICKs and CLOCKs (docs/protocol/sessions.md).
 
 import type { CommandsBody, Entry, EntryBody, Index, ProposedBody } from '../model/entry.ts'
 import { encodeBody } from '../wire/entry-bytes.ts'

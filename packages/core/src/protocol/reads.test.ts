@@ -1,4 +1,4 @@
-// Linearizable reads: which answers a PROBE needs, and what must be committed first (docs/protocol.md, section 12).
+// Linearizable reads: which answers a PROBE needs, and what must be committed first (docs/protocol/reads.md).
 
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'

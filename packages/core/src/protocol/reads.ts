@@ -1,4 +1,4 @@
-// Linearizable reads (docs/protocol.md, section 12). A read is confirmed by an ASK on the direct channel, or by a PROBE
+// Linearizable reads (docs/protocol/reads.md). A read is confirmed by an ASK on the direct channel, or by a PROBE
 // in the ring. The first one to complete serves it.
 
 import { type Ballot, sameBallot } from '../model/ballot.ts'

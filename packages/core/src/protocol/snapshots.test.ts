@@ -1,4 +1,4 @@
-// Catching up with a snapshot: how its chunks are sent, resumed and replaced, and what it contains (docs/protocol.md,
+// Catching up with a snapshot: how its chunks are sent, resumed and replaced, and what it contains (docs/protocol,
 // "Snapshots").
 
 import { suite } from 'uvu'

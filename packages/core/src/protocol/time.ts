@@ -1,4 +1,4 @@
-// Cluster time and the time of day (docs/protocol.md, section 11).
+// Cluster time and the time of day (docs/protocol/time.md).
 
 import type { ClockBody } from '../model/entry.ts'
 import type { Process } from '../model/identity.ts'

@@ -1,6 +1,6 @@
 // The only code that changes what this replica has promised, adopted and committed, and its ack bounds. After a
 // failure, each voter must say which of its acks were counted. It cannot know exactly what others received, so it gives
-// two bounds, `certain` and `possible` (docs/protocol.md, section 7).
+// two bounds, `certain` and `possible` (docs/protocol, "Acks and commit").
 //
 // Each transition checks the invariants, in production too: `promised` and `epoch` never go back (I4), and always
 // `commit` ≤ `certain` ≤ `possible` (R7.6). Only `giveUpLog` resets `epoch`. A broken invariant means a bug or damaged

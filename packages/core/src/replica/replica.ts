@@ -621,7 +621,7 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
    * effect one after the other. It is safe to repeat a call.
    *
    * For a moment, the group needs a majority of the old voters and one of the new voters. `status.voters.next` and the
-   * event `voters` show this. See "Changing the voters" in docs/protocol.md (R5.36 to R5.41).
+   * event `voters` show this. See docs/protocol/voters.md (R5.36 to R5.41).
    *
    * @throws {QuorateError} `Rejected`: a new node is absent or runs only a learner, the new voters would have no
    * majority, or the policy is `votequorum`; `NoQuorum`: the voters in the view have no majority; `DeadlineExceeded`,
@@ -649,7 +649,7 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
    *
    * With the policy `majority`, a group that works changes its voters with `changeVoters` instead. With `votequorum`, omit
    * `voters`: a missing voter then votes again when it returns. That policy accepts an order even if the group works. Never call `force` on a node that was
-   * removed from the group. See "Forced rounds" in docs/protocol.md.
+   * removed from the group. See docs/protocol/recovery.md.
    *
    * ```ts
    * replica.force({ missing: [2, 3], voters: [1] })

@@ -1,4 +1,4 @@
-// The messages of the protocol, which are all multicast in the group (docs/protocol.md, section 4).
+// The messages of the protocol, which are all multicast in the group (docs/protocol/messages.md).
 
 import type { Ballot } from '../model/ballot.ts'
 import type { Chain, Index, Position, ProposedBody, Unchained, ViewBody } from '../model/entry.ts'
@@ -68,7 +68,7 @@ export interface PromiseMessage {
   readonly isLeaving: boolean
   /** Voter nodes of `epoch` that were reported to the sender as fenced (R5.22). */
   readonly fenced: readonly number[]
-  /** The ack bounds, `certain` and `possible` (docs/protocol.md, section 7). */
+  /** The ack bounds, `certain` and `possible` (docs/protocol, "Acks and commit"). */
   readonly certain: Index
   readonly possible: Index
   readonly commit: Index

@@ -311,7 +311,7 @@ function shuffle(random: Random, items: readonly number[]): number[] {
 
 /**
  * Prevents that a majority of the replicas is blank at the same time. A replica without storage is blank after it was
- * killed: it has forgotten what it has acked, and its vote counts only after it has caught up (docs/protocol.md, R2.2).
+ * killed: it has forgotten what it has acked, and its vote counts only after it has caught up (docs/protocol, R2.2).
  * If a majority forgets, the group may lose confirmed commands.
  */
 export class KillBudget {

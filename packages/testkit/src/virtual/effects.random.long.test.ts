@@ -64,7 +64,7 @@ interface StartedAttempt {
 }
 
 const nodes = [1, 2, 3]
-/** The longest leap of a clock that a group accepts (docs/protocol.md, R11.9). */
+/** The longest leap of a clock that a group accepts (docs/protocol, R11.9). */
 const leapMsMax = 5000
 /** Minimum time in ms between two leaps. A worker allows for only one leap during a lease (R14.4). */
 const leapEveryMs = 30_000

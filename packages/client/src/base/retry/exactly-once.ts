@@ -1,5 +1,5 @@
 // Sends a command so that the group applies it only once, although the client repeats it until a node responds. Each
-// command gets a client id with its next sequence number, and a deadline in cluster time (R10.12 of docs/protocol.md).
+// command gets a client id with its next sequence number, and a deadline in cluster time (R10.12 of docs/protocol).
 
 import { rejectField } from '../encode.ts'
 import { resultOf, ServiceError } from '../errors.ts'

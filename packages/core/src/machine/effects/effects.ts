@@ -1,5 +1,5 @@
 // The replicated state of all effects. An effect is work outside of the log, performed by one replica at a time
-// (docs/protocol.md, section 14).
+// (docs/protocol/effects.md).
 //
 // Replicas offer to perform effects (`$offer`), and report how an attempt has ended (`$settle`). At the end of each
 // entry, waiting effects are assigned to replicas that have room. A replica with effects holds a lease. If it does not

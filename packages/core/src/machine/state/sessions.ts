@@ -1,4 +1,4 @@
-// The members of the group, and their sessions (docs/protocol.md, section 10). Only VIEW entries add and remove them,
+// The members of the group, and their sessions (docs/protocol/sessions.md). Only VIEW entries add and remove them,
 // so they are the same on every replica. A session ensures that the commands of one process are applied in order, and
 // each only once.
 

@@ -1,4 +1,4 @@
-// Changes of the voters (docs/protocol.md, "Changing the voters"). A change is two ordinary rounds: the first installs
+// Changes of the voters (docs/protocol/voters.md). A change is two ordinary rounds: the first installs
 // an epoch with the old and the new voters, and the second one with only the new voters.
 
 import { sameBallot } from '../../model/ballot.ts'

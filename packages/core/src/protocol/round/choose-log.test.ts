@@ -1,9 +1,9 @@
 // Compares `chooseLog` with a twin: a slow implementation that treats logs as words, and tries all sets of voters
-// instead of counting (docs/protocol.md, section 6).
+// instead of counting (docs/protocol, "Choosing the log").
 //
 // The first comparison covers all combinations of three voters that are participants of the epoch. Each voter is
 // absent, has lost its store, or has a log. The logs have at most two entries, or three with `QUORATE_TEST_ALL=1`. Each
-// entry is `a` or `b`. Each log is tried with all indexes `commit` ≤ `certain` ≤ `possible` (section 7). In the second
+// entry is `a` or `b`. Each log is tried with all indexes `commit` ≤ `certain` ≤ `possible` (R7.6). In the second
 // comparison, the third voter is not a participant, and there may be a learner with any log and commit.
 
 import { unlessSample } from '@quorate/test-support/sample'

@@ -1,4 +1,4 @@
-// Chooses the log that the group continues, from PROMISEs alone (docs/protocol.md, section 6).
+// Chooses the log that the group continues, from PROMISEs alone (docs/protocol, "Choosing the log").
 
 import { compareBallots, sameBallot } from '../../model/ballot.ts'
 import type { Chain, Index, Participant, Position } from '../../model/entry.ts'

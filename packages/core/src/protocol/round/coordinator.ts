@@ -1,4 +1,4 @@
-// The coordinator's side of a round (docs/protocol.md, section 5): PREPARE, the decision about the responses, and
+// The coordinator's side of a round (docs/protocol, "Rounds"): PREPARE, the decision about the responses, and
 // INSTALL.
 
 import { sameBallot } from '../../model/ballot.ts'

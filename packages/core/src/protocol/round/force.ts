@@ -1,5 +1,5 @@
 // Forced rounds, which start a new generation of the group, and members that join this generation later
-// (docs/protocol.md, "Forced rounds").
+// (docs/protocol/recovery.md).
 
 import { compareBallots } from '../../model/ballot.ts'
 import { beginning, type Position } from '../../model/entry.ts'

@@ -1,4 +1,4 @@
-// The partial order of a group's generations (docs/protocol.md, R5.50).
+// The partial order of a group's generations (docs/protocol, R5.50).
 
 import { type Ballot, compareBallots, noBallot, sameBallot } from '../../model/ballot.ts'
 import { type GroupId, sameGroup } from '../../model/group.ts'

@@ -1,4 +1,4 @@
-// Accepts or rejects an INSTALL (docs/protocol.md, "Installing").
+// Accepts or rejects an INSTALL (docs/protocol, "Installing").
 
 import { type Ballot, compareBallots, describeBallot, sameBallot } from '../../model/ballot.ts'
 import type { Participant } from '../../model/entry.ts'

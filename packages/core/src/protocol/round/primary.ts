@@ -1,4 +1,4 @@
-// Decides whether the responses of a round make the view primary (docs/protocol.md, "When a view is primary").
+// Decides whether the responses of a round make the view primary (docs/protocol, "When a view is primary").
 
 import {
   allVoters,

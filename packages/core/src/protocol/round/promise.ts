@@ -1,4 +1,4 @@
-// A member's response to PREPARE (docs/protocol.md, "Promising").
+// A member's response to PREPARE (docs/protocol, "Promising").
 
 import { type Ballot, compareBallots, sameBallot } from '../../model/ballot.ts'
 import type { Chain } from '../../model/entry.ts'

@@ -1,4 +1,4 @@
-// Sends REFUSE, unless this replica knows that it does not count in this view (docs/protocol.md, R5.6 and R5.13).
+// Sends REFUSE, unless this replica knows that it does not count in this view (docs/protocol, R5.6 and R5.13).
 
 import { type Ballot, compareBallots } from '../../model/ballot.ts'
 import type { Process } from '../../model/identity.ts'

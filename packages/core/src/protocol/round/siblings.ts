@@ -1,4 +1,4 @@
-// Sibling generations (docs/protocol.md, "Sibling generations").
+// Sibling generations (docs/protocol/recovery.md).
 //
 // An operator who forces a round gives up the generations that the round knows of, and no others. Suppose that B is
 // forced while A is off, and later A while B is off. Both generations replace the first one, but neither replaces the

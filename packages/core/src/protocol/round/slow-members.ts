@@ -1,4 +1,4 @@
-// Keeps a slow member from stalling the others (docs/protocol.md, "Slow members").
+// Keeps a slow member from stalling the others (docs/protocol/liveness.md).
 
 import { type Ballot, compareBallots } from '../../model/ballot.ts'
 import { type Member, type Process, sameMember } from '../../model/identity.ts'

@@ -1,5 +1,5 @@
-// Compares the groups and voter sets of members, and decides whose responses count in a round (docs/protocol.md,
-// "Strangers" and "Forced rounds").
+// Compares the groups and voter sets of members, and decides whose responses count in a round
+// (docs/protocol/strangers.md and recovery.md).
 
 import { noBallot } from '../../model/ballot.ts'
 import { emptyChain } from '../../model/entry.ts'

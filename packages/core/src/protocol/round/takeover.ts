@@ -1,4 +1,4 @@
-// Decides which member coordinates, and when the next one takes over (docs/protocol.md, "The coordinator").
+// Decides which member coordinates, and when the next one takes over (docs/protocol, "The coordinator").
 
 import { allVoters } from '../../model/group.ts'
 import { compareMembers, type Member } from '../../model/identity.ts'

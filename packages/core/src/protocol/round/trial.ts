@@ -1,4 +1,4 @@
-// A participant's trial of a migration (docs/protocol.md, R5.43), and the operator's hold (R5.49).
+// A participant's trial of a migration (docs/protocol, R5.43), and the operator's hold (R5.49).
 
 import type { Chain } from '../../model/entry.ts'
 import type { Process } from '../../model/identity.ts'

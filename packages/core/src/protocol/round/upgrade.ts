@@ -1,4 +1,4 @@
-// Raises the group's versions (docs/protocol.md, "Upgrading the machine"). An upgrade is up to three ordinary
+// Raises the group's versions (docs/protocol/versions.md). An upgrade is up to three ordinary
 // rounds: the voters catch up, then they try the migration while the log does not grow, and then the group switches.
 
 import { type Position, samePosition } from '../../model/entry.ts'

@@ -1,4 +1,4 @@
-// Agrees on the versions that a group uses (docs/protocol.md, "Versions").
+// Agrees on the versions that a group uses (docs/protocol/versions.md).
 
 import type { Position } from '../../model/entry.ts'
 import { type AgreedVersions, diffNames, type Names, noVersions } from '../../model/versions.ts'

@@ -1,4 +1,4 @@
-// Views, and the end of an epoch (docs/protocol.md, "Leaving an epoch").
+// Views, and the end of an epoch (docs/protocol, "Leaving an epoch").
 
 import { noBallot } from '../../model/ballot.ts'
 import { type Departed, sameMember, sameRing } from '../../model/identity.ts'

@@ -1,4 +1,4 @@
-// The policy `votequorum` (docs/protocol.md, R5.21, R5.22, R5.44 and R5.45; docs/votequorum.pml). A commit needs all
+// The policy `votequorum` (docs/protocol, R5.21, R5.22, R5.44 and R5.45; docs/protocol/votequorum.pml). A commit needs all
 // voters of its epoch. So a voter may drop out only if it can never continue that epoch: it was fenced, or is leaving.
 
 import { sameBallot } from '../../model/ballot.ts'

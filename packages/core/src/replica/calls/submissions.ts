@@ -1,6 +1,6 @@
 // Keeps track of each command from the call of `submit` to its outcome. A command waits in the queue until the limits
 // admit it. The engine then knows it by its `request`. Once it is sent, it has a `number` in this replica's session
-// (docs/protocol.md, section 10).
+// (docs/protocol/sessions.md).
 
 import { TransientMap } from '@quorate/lease/internal'
 import { type Outcome, QuorateError } from '../../errors.ts'

@@ -1,4 +1,4 @@
-// Performs effects (docs/protocol.md, section 14). The replicated state assigns effects to processes
+// Performs effects (docs/protocol/effects.md). The replicated state assigns effects to processes
 // (machine/effects/effects.ts). After each change, the worker starts or aborts attempts accordingly.
 //
 // If the worker cannot renew its lease, it must stop before the group assigns its effects to another process:

@@ -1,4 +1,4 @@
-// The headers by which a client makes it safe to send a command again (R10.8 and R10.12 of docs/protocol.md).
+// The headers by which a client makes it safe to send a command again (R10.8 and R10.12 of docs/protocol).
 // https://datatracker.ietf.org/doc/draft-ietf-httpapi-idempotency-key-header/
 
 import type { IncomingHttpHeaders } from 'node:http'

@@ -213,7 +213,7 @@ const instead =
 /**
  * Message if there is no outcome at the deadline. The order lapses when the view changes, an epoch starts, or a round
  * has carried it out or rejected it (R5.30). If the group still has no majority after that, the operator must send the
- * order again (docs/protocol.md, section 16).
+ * order again (docs/protocol/limits.md).
  */
 const undecidedMessage = (deadlineMs: number): string =>
   `The order had no effect within ${deadlineMs} ms. If /healthz still reports an error, send the order again`

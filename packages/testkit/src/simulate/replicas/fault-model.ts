@@ -29,7 +29,7 @@ const isBefore = (a: Epoch, b: Epoch): boolean =>
   (compareBallots(a.generation, b.generation) || compareBallots(a.ballot, b.ballot)) < 0
 
 /**
- * Permits the loss of a store only if the protocol must survive it (docs/protocol.md, section 13). A majority of the
+ * Permits the loss of a store only if the protocol must survive it (docs/protocol/invariants.md). A majority of the
  * voters must keep the group's data, and the others may be blank. During a change, this holds for the old voters and
  * for the new ones. With the policy `votequorum`, no voter may lose its data: a single voter can continue the group,
  * and then only its store has the latest entries.

@@ -13,7 +13,7 @@ const changeOneIn = 6
 const withdrawnOneIn = 8
 
 /**
- * Lets an operator order a change of the voters at this replica, or withdraw the order (docs/protocol.md, R5.39). Half
+ * Lets an operator order a change of the voters at this replica, or withdraw the order (docs/protocol, R5.39). Half
  * of the orders add or remove one node, and the others name any nodes. The operator does not check whether they run.
  */
 export function changeVoters(group: Group, { isStarted, state, loop }: Replica, random: Random): void {
@@ -72,7 +72,7 @@ const anyReplicaOneIn = 6
 const namesLogOneIn = 3
 
 /**
- * Lets a hasty operator force a round (docs/protocol.md, R5.30), mostly at a replica that cannot continue. At the
+ * Lets a hasty operator force a round (docs/protocol, R5.30), mostly at a replica that cannot continue. At the
  * same time, a majority may work in another partition.
  */
 export function forceInHaste(group: Group, random: Random): void {
@@ -240,7 +240,7 @@ const atOnceMax = 3
 
 /**
  * Decides which build each node runs. The group is upgraded under load, a few nodes at a time.
- * Sometimes a node is downgraded. It may then be unable to run what the group has agreed on (docs/protocol.md, R5.33
+ * Sometimes a node is downgraded. It may then be unable to run what the group has agreed on (docs/protocol, R5.33
  * and R5.34).
  */
 export class Programs {

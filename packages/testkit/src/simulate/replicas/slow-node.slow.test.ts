@@ -1,4 +1,4 @@
-// One slow node stalls the others for less than 1 % of the time (docs/protocol.md, "Slow members").
+// One slow node stalls the others for less than 1 % of the time (docs/protocol/liveness.md).
 
 import { test } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'

@@ -1,5 +1,5 @@
 // Strangers: nodes that use the group's name although they do not belong to it, because their configuration is wrong
-// (docs/protocol.md, R5.25 to R5.28). Strangers can keep the group from starting an epoch. An operator then corrects
+// (docs/protocol, R5.25 to R5.28). Strangers can keep the group from starting an epoch. An operator then corrects
 // their configuration.
 
 import {

@@ -1,4 +1,4 @@
-// Tests step by step what nodes deliver when their ring changes (docs/protocol.md, section 1).
+// Tests step by step what nodes deliver when their ring changes (docs/protocol, "What Corosync gives").
 
 import type { TransportEvent } from '@quorate/core/ports'
 import { test } from 'uvu'

@@ -1,6 +1,6 @@
 // The generations of a group. There is only one until an operator forces a round. The forced INSTALL then starts
 // another one, which shares its first entries with the earlier one. The invariants I1 to I6 hold in each generation
-// (docs/protocol.md, section 13 and R5.31).
+// (docs/protocol/invariants.md and R5.31).
 
 import { type Index, type Log, noBallot, type State } from '@quorate/core/internal/simulation'
 import type { Census } from '../census.ts'

@@ -1,4 +1,4 @@
-// Checks the invariants of docs/protocol.md, section 13, after each step of a replica. A broken invariant throws a
+// Checks the invariants of docs/protocol/invariants.md, after each step of a replica. A broken invariant throws a
 // `Violation`. I7 is checked at the end of a run (progress.ts), and I5 and I6 when clients receive responses.
 
 import type { Chain, EntryBody, Index, Notice, Output, State } from '@quorate/core/internal/simulation'

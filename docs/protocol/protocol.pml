@@ -1,5 +1,5 @@
 /*
- * A model of the replication protocol (protocol.md) for Spin: rounds, the choice of the log, and changes of the voters.
+ * A model of the replication protocol (README.md) for Spin: rounds, the choice of the log, and changes of the voters.
  * `npm run test:all -- protocol-model` visits all its states, and checks that no committed entry is lost.
  *
  * The model has three nodes, and any number of rounds, changes and lost disks. Five reductions keep it small:
@@ -233,7 +233,7 @@ inline adopt() {
   }
 }
 
-/* Section 7. Acks of the VIEW entry also commit the base. */
+/* R7.3. Acks of the VIEW entry also commit the base. */
 inline appendAndAck() {
   if
   :: isInBase ->
