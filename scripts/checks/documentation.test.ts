@@ -1,12 +1,13 @@
 // Checks the examples and links in the documentation, and the relative URLs in the code.
 
 import { existsSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { temporaryFolder } from '@quorate/test-support/temporary-folder'
 import { run, tool } from '@quorate/test-support/tools'
 import { pathsBelow, root } from '@quorate/test-support/workspace'
 import { test } from 'uvu'
 import { equal, ok } from 'uvu/assert'
+import { seededFaultNames } from '../../packages/core/seeded-faults/catalogue.ts'
 import { readCodeBlocks } from '../docs/markdown.ts'
 import { generateReference } from '../docs/reference.ts'
 
@@ -78,6 +79,43 @@ test('each rule of docs/calls.md that the code cites exists', () => {
       .map((rule) => `${path}: ${rule}`),
   )
   equal(broken, [])
+})
+
+/** The rules of the protocol, each with the name of the page that defines it. */
+const protocolRules = pages
+  .filter(({ path }) => dirname(path) === 'docs/protocol')
+  .flatMap(({ path, text }) =>
+    [...text.matchAll(/^(?:[-|] )?\*\*(R\d+\.\d+)[ *]/gm)].map(([, rule]) => ({ rule, page: basename(path) })),
+  )
+
+test('each rule of the protocol that a page or the code cites exists exactly once', () => {
+  const broken = [...pages, ...filesWith('.ts'), ...filesWith('.pml')].flatMap(({ path, text }) =>
+    (text.match(/\bR\d+\.\d+\b/g) ?? [])
+      .filter((cited) => protocolRules.filter(({ rule }) => rule === cited).length !== 1)
+      .map((rule) => `${path}: ${rule}`),
+  )
+  equal(broken, [])
+})
+
+test("the protocol's first page lists each rule with the page that has it", () => {
+  const expand = (_: string, section: string, from: string, to: string): string =>
+    Array.from({ length: Number(to) - Number(from) + 1 }, (_, at) => `${section}${Number(from) + at}`).join()
+  const rows = read('docs/protocol/README.md').matchAll(/^\| \[.+\]\((\w+\.md)\) \|.+\|(.*)\|$/gm)
+  const listed = [...rows].flatMap(([, page, rules = '']) =>
+    (rules.replace(/(R\d+\.)(\d+) to \1(\d+)/g, expand).match(/R[\d.]+/g) ?? []).map((rule) => `${page} ${rule}`),
+  )
+  equal(listed.sort(), protocolRules.map(({ rule, page }) => `${page} ${rule}`).sort())
+})
+
+test('each seeded fault and each variant of a model that docs/safety.md cites exists', () => {
+  const cited = read('docs/safety.md').match(/(?<=`)(?:[a-z]+(?:-[a-z]+)+|WITHOUT_\w+)(?=`)/g) ?? []
+  const variants = filesWith('.pml').flatMap(({ text }) => text.match(/WITHOUT_\w+/g) ?? [])
+  const known = new Set<string>([...seededFaultNames, ...variants])
+  ok(cited.length > 0)
+  equal(
+    cited.filter((name) => !known.has(name)),
+    [],
+  )
 })
 
 test('the reference pages are up to date', async () => {
