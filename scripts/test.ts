@@ -2,7 +2,9 @@
 
 import { createCli, main, UsageError } from '@quorate/server/internal/command-line'
 import { unpackCorosync } from '@quorate/test-support/unpack-corosync'
+import { root } from '@quorate/test-support/workspace'
 import { buildTools, hostTools, installCorosync, installPromtool } from './install-packages.ts'
+import { Checkpoint } from './test/checkpoint.ts'
 import { isCheck, isSlow, needsCorosync, noTests, playsSample, selectTests } from './test/files.ts'
 import { runTests } from './test/run.ts'
 
@@ -28,6 +30,13 @@ function describeRest(files: readonly string[]): string {
   return `Left to "npm test -- --rest": ${slow} slow files, ${checks} checks, and the remaining cases of ${sampled} sampled files.`
 }
 
+function openCheckpoint(): Checkpoint | null {
+  const checkpoint = Checkpoint.open(root)
+  if (checkpoint === null)
+    console.log('This run cannot be resumed, because the files differ from the last commit, or there is no git repository.')
+  return checkpoint
+}
+
 const cli = createCli(
   'npm test --',
   "Runs the framework's tests, the suites on real daemons, and the quick files of all other packages.",
@@ -47,6 +56,7 @@ const cli = createCli(
     `
 Tests on real Corosync daemons need no root. If Corosync is missing, its packages are unpacked into node_modules.
 Only --all changes the host: as root on Debian, it installs the packages that the long tests need.
+After a failure or an interruption, --all without patterns continues with the files that have not passed on this commit.
 The last line is N passed, N failed. The exit code is 1 if a test failed.
 On GitHub Actions, --all also fails if a test was skipped.`,
   )
@@ -75,6 +85,7 @@ On GitHub Actions, --all also fails if a test was skipped.`,
     process.env['DPKG_DEB_COMPRESSOR_LEVEL'] = '0'
     const { failed, skipped } = await runTests(files, {
       ...(long && { timeoutMs: 3_600_000 }),
+      ...(long && patterns.length === 0 && { checkpoint: openCheckpoint() }),
       ...(isSample && { areQuick: true, omitted: describeRest(selected) }),
     })
     // A skip would go unnoticed in a green workflow.

@@ -33,8 +33,8 @@ export class Report {
     }, progressMs)
   }
 
-  /** Decides whether a file has passed, and prints that. */
-  add(result: FileResult): void {
+  /** Decides whether a file has passed, and prints that. Returns the file's counts. */
+  add(result: FileResult): Counts {
     const { path, predecessors, durationMs, end, hasTimedOut } = result
     const running = [...result.output.matchAll(announcement)].at(-1)?.[1]
     const output = result.output.replace(announcement, '')
@@ -44,15 +44,17 @@ export class Report {
     if (hasTimedOut) problem = describeHang(running)
     else if (end !== 0) problem = `ended with ${end}${running ? ` in ${running}` : ''}`
     const failed = problem === null ? 0 : Math.max(total - passed, 1)
-    this.#files.push({ path, output, durationMs, counts: { passed, failed, skipped } })
+    const counts = { passed, failed, skipped }
+    this.#files.push({ path, output, durationMs, counts })
     console.log(`${problem === null ? 'ok  ' : 'FAIL'} ${seconds(durationMs)}  ${path}`)
-    if (problem === null) return
+    if (problem === null) return counts
     this.fail(`${path}: ${problem}`)
     console.log(`\n${path}: ${problem}\n${output.trimEnd().replace(/^/gm, '  | ')}\n`)
     if (predecessors.length > 0)
       console.log(
         `If it passes alone, try it after the files that shared its process: npm test -- ${predecessors.join(' ')} ${path}\n`,
       )
+    return counts
   }
 
   /** Adds a failure to the summary. */

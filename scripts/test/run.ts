@@ -2,6 +2,7 @@
 
 import { availableParallelism } from 'node:os'
 import { type BatchOptions, runBatch } from './batch.ts'
+import type { Checkpoint } from './checkpoint.ts'
 import { formBatches, startsDaemons } from './files.ts'
 import { endProcesses, markProcesses, untilEnded } from './processes.ts'
 import { type Counts, Report } from './report.ts'
@@ -15,10 +16,19 @@ export interface RunOptions {
   readonly areQuick?: boolean
   /** A line for the summary that says what this run leaves out. */
   readonly omitted?: string
+  /** If given, the run leaves out the files that have passed there, and adds those that pass without a skipped test. */
+  readonly checkpoint?: Checkpoint | null
 }
 
-/** Runs `files`, paths below the root, and reports on stdout. */
-export async function runTests(files: readonly string[], options: RunOptions = {}): Promise<Counts> {
+/** Runs the test files at `paths` below the root, and reports on stdout. */
+export async function runTests(paths: readonly string[], options: RunOptions = {}): Promise<Counts> {
+  const { checkpoint } = options
+  const files = paths.filter((path) => !checkpoint?.passed.has(path))
+  const resumed =
+    files.length < paths.length
+      ? `${paths.length - files.length} of ${paths.length} files passed in an earlier run of this commit. To repeat them, delete ${checkpoint?.path}`
+      : undefined
+  if (resumed !== undefined) console.log(resumed)
   const mark = markProcesses()
   const interrupted = endOnSignal(mark)
   const report = new Report(files.length)
@@ -27,7 +37,9 @@ export async function runTests(files: readonly string[], options: RunOptions = {
     signal: interrupted,
     onResult(result) {
       // An interruption kills the files that run. That says nothing about them.
-      if (!interrupted.aborted) report.add(result)
+      if (interrupted.aborted) return
+      const { failed, skipped } = report.add(result)
+      if (failed + skipped === 0) checkpoint?.add(result.path)
     },
   }
   const cores = availableParallelism()
@@ -44,11 +56,15 @@ export async function runTests(files: readonly string[], options: RunOptions = {
     runBatches(queue, 1, batchOptions),
     daemons.then(() => runBatches(queue, cores, batchOptions)),
   ])
-  for (const { command } of await untilEnded(mark, options.leftoversMs ?? 30_000))
-    report.fail(`left running by a test: ${command}`)
+  const leftovers = await untilEnded(mark, options.leftoversMs ?? 30_000)
+  for (const { command } of leftovers) report.fail(`left running by a test: ${command}`)
+  // Any file of this run may have started the process, so none of them counts as passed.
+  if (leftovers.length > 0) checkpoint?.revert()
   await endProcesses(mark)
   if (interrupted.aborted) report.fail('interrupted before all tests had run')
-  return report.summarize(options.omitted)
+  const counts = report.summarize(resumed ?? options.omitted)
+  if (counts.failed + counts.skipped === 0) checkpoint?.delete()
+  return counts
 }
 
 /** Takes batches from the front of `queue` until it is empty. */

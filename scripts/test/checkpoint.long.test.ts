@@ -1,0 +1,55 @@
+// A second run on the same commit continues with the files that have not passed.
+
+import { execFileSync } from 'node:child_process'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { temporaryFolder } from '@quorate/test-support/temporary-folder'
+import { test } from 'uvu'
+import { equal } from 'uvu/assert'
+import { limitMs, outputOf, startRun } from './run.test-support.ts'
+
+let repository = ''
+
+const git = (...args: string[]) =>
+  execFileSync('git', ['-c', 'user.name=Test', '-c', 'user.email=test@example.com', ...args], { cwd: repository })
+
+/** Returns the names of the fixtures that were run. */
+async function run(...names: string[]): Promise<string[]> {
+  const output = await outputOf(startRun(limitMs, ...names))
+  return [...output.matchAll(/^(?:ok|FAIL) +[\d.]+ s .*\/(.*)\.ts$/gm)].map(([, name = '']) => name)
+}
+
+test.before.each(() => {
+  repository = temporaryFolder('checkpoint')
+  process.env['CHECKPOINT_OF'] = repository
+  writeFileSync(join(repository, '.gitignore'), 'node_modules\n')
+  git('init', '--quiet')
+  git('add', '.')
+  git('commit', '--quiet', '--message=first')
+})
+
+test('only the files with a failed or skipped test run again', async () => {
+  equal(await run('passing', 'skipping', 'failing'), ['passing', 'skipping', 'failing'])
+  equal(await run('passing', 'skipping', 'failing'), ['skipping', 'failing'])
+})
+
+test('all files run again after a change, whether it is committed or not', async () => {
+  await run('passing', 'failing')
+  writeFileSync(join(repository, 'new.ts'), '')
+  equal(await run('passing', 'failing'), ['passing', 'failing'])
+  git('add', '.')
+  git('commit', '--quiet', '--message=second')
+  equal(await run('passing', 'failing'), ['passing', 'failing'])
+})
+
+test('a run after a complete success starts over', async () => {
+  await run('passing')
+  equal(await run('passing'), ['passing'])
+})
+
+test('a second run does not hide that a file leaves a process behind', async () => {
+  await run('leaves-daemon')
+  equal(await run('leaves-daemon'), ['leaves-daemon'])
+})
+
+test.run()
