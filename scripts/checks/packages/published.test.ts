@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { packageFolders, root } from '@quorate/test-support/workspace'
 import { test } from 'uvu'
-import { equal, match } from 'uvu/assert'
+import { equal, match, ok } from 'uvu/assert'
 import { manifestProblems, tarballProblems } from './published.ts'
 
 const sound = ['package/README.md', 'package/LICENSE', 'package/package.json', 'package/dist/index.js']
@@ -51,14 +51,15 @@ for (const folder of packageFolders) {
   })
 }
 
-test('all packages have the version and the oldest Node.js of the workspace, and the changelog names it', () => {
+test('all packages have the version and the oldest Node.js of the workspace, and the changelog starts with it or with Unreleased', () => {
   const read = (path: string): string => readFileSync(join(root, path), 'utf8')
   const [workspace, ...packages] = ['.', ...packageFolders].map((folder) =>
     JSON.parse(read(`${folder}/package.json`)),
   )
   for (const { name, version, engines } of packages)
     equal([name, version, engines], [name, workspace.version, workspace.engines])
-  match(read('CHANGELOG.md'), `\n## ${workspace.version} - `)
+  const [heading = ''] = /^## .*/m.exec(read('CHANGELOG.md')) ?? []
+  ok(heading === '## Unreleased' || heading.startsWith(`## ${workspace.version} - `), heading)
 })
 
 test.run()
