@@ -1,5 +1,4 @@
 // Measures the replication core alone: three replicas, an in-memory network and their callers in one thread.
-// docs/performance.md explains the results.
 
 import type { Bench, Row } from '../scripts/bench/bench.ts'
 import { checkGroup, type Load, type Measured, measure, openGroup } from './core/group.ts'

@@ -1,4 +1,4 @@
-// Measures the lock service with many locks held. docs/performance.md explains the results.
+// Measures the lock service with many locks held.
 
 import type { Bench, BenchContext, Efforts, Row } from '../scripts/bench/bench.ts'
 import { startLockService } from './locks/start.ts'

@@ -1,5 +1,4 @@
 // Shows whether the memory of replicas on three real nodes grows under full load.
-// docs/performance.md explains the results.
 
 import { defaultReplicaLimits } from '@quorate/core/internal'
 import { CorosyncCluster } from '@quorate/testkit'

@@ -1,5 +1,5 @@
 // Measures replicas on three real nodes: commits, the interruption after a crash, the transfer of state to a joiner,
-// and reads. docs/performance.md explains the results.
+// and reads.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { temporaryFolder } from '@quorate/test-support/temporary-folder'

@@ -1,5 +1,5 @@
 // Measures replicas with storages: the cost of durable commits, restarts with a long log, and a table of a million
-// entries on disk and in transfer. docs/performance.md explains the results.
+// entries on disk and in transfer.
 
 import { execFile } from 'node:child_process'
 import { rmSync } from 'node:fs'

@@ -1,5 +1,4 @@
 // A store with a million keys on three real nodes: a blank node catches up while writes continue.
-// docs/performance.md explains the results.
 
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,5 +1,5 @@
 // Measures a table of a million entries in a replicated state: reads, writes, snapshots, and how long these block the
-// event loop. docs/performance.md explains the results.
+// event loop.
 
 import { closeSync, openSync, readSync, writeSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,4 +1,4 @@
-// Compares the CPG transport with a C program on libcpg. docs/performance.md explains the results.
+// Compares the CPG transport with a C program on libcpg.
 
 import { readFileSync } from 'node:fs'
 import { temporaryFolder } from '@quorate/test-support/temporary-folder'

@@ -40,7 +40,7 @@ interface LongMessage {
  *
  * - A message over the atomic size is sent in fragments, and starts over if a view interrupts it (frames.ts). To keep
  *   the order, later messages wait until this process has received the last fragment.
- * - Small messages wait for the next `flush` and are sent in packs. This raises their throughput (docs/performance.md).
+ * - Small messages wait for the next `flush` and are sent in packs. This raises their throughput (bench/transport.ts).
  */
 export class SendQueue {
   readonly #multicast: Multicast
