@@ -1,4 +1,8 @@
-// libcpg for TypeScript. docs/corosync.md lists where libcpg behaves unexpectedly.
+// A TypeScript binding for libcpg, the client library of Corosync's closed process groups (CPG). A process opens a
+// `Cpg`, joins a named group and multicasts messages, which Corosync delivers to all members, including the sender, in
+// the same order. libcpg reports messages and membership changes through the three callbacks at the end of this file,
+// which copy their arguments out of native memory and call the `CpgHandlers`. membership.ts builds Quorate's transport
+// on this class, and docs/corosync.md lists the places where libcpg behaves unexpectedly.
 
 import type { Member } from '@quorate/core'
 import type { GroupChange, LeaveReason, RingId } from '@quorate/core/ports'
@@ -34,23 +38,23 @@ import {
 } from './structures.ts'
 
 /**
- * Reason why a process is listed:
+ * Why a process appears in a `CpgConfchg`:
  *
  * - `JOIN`: it called cpg_join.
  * - `LEAVE`: it called cpg_leave.
  * - `NODEDOWN`: its node left the ring.
- * - `NODEUP`: its node joined the ring. After a merge, each side reports the other one with this reason.
+ * - `NODEUP`: its node joined the ring. When two rings merge, each side reports the other's processes with this reason.
  * - `PROCDOWN`: it exited, or closed its connection without cpg_leave.
- * - `UNDEFINED`: no reason, as for every process in `members`.
+ * - `UNDEFINED`: no reason is given, which is the case for every process in `members`.
  */
 export type CpgReason = (typeof reasons)[number]
 
-/** A process in a list of `CpgConfchg`. */
+/** A process in one of the lists of a `CpgConfchg`. */
 export interface CpgAddress extends Member {
   readonly reason: CpgReason
 }
 
-/** A change of a group's members (`cpg_confchg_fn_t`). */
+/** A change in a group's membership (`cpg_confchg_fn_t`). */
 export interface CpgConfchg {
   readonly group: string
   /** All members after the change, in the daemon's order. */
@@ -60,7 +64,7 @@ export interface CpgConfchg {
   readonly joined: readonly CpgAddress[]
 }
 
-/** Converts a confchg for `ViewMerger`. */
+/** Converts a confchg into the form that `ViewMerger` takes. */
 export function groupChange({ members, joined, left }: CpgConfchg): GroupChange {
   const ringChanging = [...joined, ...left].some(({ reason }) => reason === 'NODEDOWN' || reason === 'NODEUP')
   const departed = left.map(({ reason, ...member }) => ({
@@ -78,7 +82,7 @@ const leaveReasons: { readonly [Reason in CpgReason]?: LeaveReason } = {
 /** A new ring (`cpg_totem_confchg_fn_t`). It is reported after the `CpgConfchg`s of the same ring change. */
 export interface CpgTotemConfchg {
   readonly ring: RingId
-  /** All nodes of the ring, with or without members in the group. */
+  /** All nodes in the ring, whether or not they run a member of the group. */
   readonly nodeids: readonly number[]
 }
 
@@ -86,7 +90,7 @@ export interface CpgTotemConfchg {
 export interface CpgMessage {
   readonly group: string
   readonly from: Member
-  /** A copy that belongs to the handler. */
+  /** A copy of the payload, which the handler may keep or modify. */
   readonly bytes: Uint8Array
 }
 
@@ -95,7 +99,7 @@ export interface CpgHandlers {
   deliver?(message: CpgMessage): void
   confchg?(change: CpgConfchg): void
   totemConfchg?(change: CpgTotemConfchg): void
-  /** The daemon has died. Every call fails from now on, and events that were not dispatched are lost. */
+  /** Called when the daemon dies. Events that were not yet dispatched are lost, and all later calls fail. */
   down?(error: Error): void
 }
 
@@ -113,7 +117,7 @@ export interface CpgGroupMember extends Member {
 
 /** CPG_MODEL_V1_DELIVER_INITIAL_TOTEM_CONF: a join also reports the current ring. */
 const deliverInitialTotemConf = 1
-/** How long `join` and `leave` are repeated while the daemon returns CS_ERR_TRY_AGAIN. */
+/** How long `join` and `leave` keep retrying while the daemon returns CS_ERR_TRY_AGAIN. */
 const membershipTimeoutMs = 10_000
 /** How long `close` waits for the daemon to accept the leave. */
 const leaveTimeoutMs = 1000
@@ -121,8 +125,9 @@ const leaveTimeoutMs = 1000
 /**
  * A connection to the closed process group service of this node's Corosync.
  *
- * Methods that return a promise wait for the daemon on another thread. The others run on this thread. While the daemon
- * hangs, they can hang, too, except for `mcast`. Every error of libcpg is a `CorosyncError`.
+ * Methods that return a promise wait for the daemon on another thread. Synchronous methods call libcpg on this thread
+ * and, with the exception of `mcast`, can block for as long as the daemon hangs. All libcpg errors are thrown as
+ * `CorosyncError`.
  *
  * @example
  * const cpg = await Cpg.open({ deliver: (message) => console.log(message.from.nodeid, message.bytes) })
@@ -136,7 +141,7 @@ export class Cpg extends Handle<CpgReceiver> {
   readonly #atomicBytesMax = new Uint32Array(1)
 
   /**
-   * Connects: cpg_model_initialize(3).
+   * Connects to the local daemon: cpg_model_initialize(3).
    *
    * @throws {CorosyncError} `LIBRARY_MISSING`; `CS_ERR_LIBRARY`: corosync is not running; `CS_ERR_ACCESS`: this user
    * may not connect
@@ -144,7 +149,7 @@ export class Cpg extends Handle<CpgReceiver> {
   static async open(handlers: CpgHandlers = {}, options: HandleOptions = {}): Promise<Cpg> {
     checkObject('cpg_model_initialize', 'handlers', handlers, ['deliver', 'confchg', 'totemConfchg', 'down'])
     checkHandleOptions('cpg_model_initialize', options)
-    // In the order of cpg_model_v1_data_t.
+    // The order must match the fields of cpg_model_v1_data_t.
     const callbacks = [
       libcpg.callback('cpg_deliver_fn_t', trampoline(onDeliver)),
       libcpg.callback('cpg_confchg_fn_t', trampoline(onConfchg)),
@@ -192,8 +197,8 @@ export class Cpg extends Handle<CpgReceiver> {
   }
 
   /**
-   * Joins a group: cpg_join(3). Waits for up to 10 s while the ring changes, or while a closed handle of this process
-   * is still leaving the group. A handle can join only once, since a second join would loop for ever inside libcpg.
+   * Joins a group: cpg_join(3). Retries for up to 10 s if the ring is changing, or if a handle that this process closed
+   * is still leaving the group. A handle can join only once, because a second join would loop for ever inside libcpg.
    *
    * @throws {QuorateError} `BadOption`: the name is not a valid group name
    * @throws {CorosyncError} `CS_ERR_EXIST`: this process is already in the group; `CS_ERR_BAD_OPERATION`: this handle
@@ -216,7 +221,10 @@ export class Cpg extends Handle<CpgReceiver> {
     }
   }
 
-  /** Leaves the group: cpg_leave(3). Close the handle afterwards: it still receives messages, and cannot join again. */
+  /**
+   * Leaves the group: cpg_leave(3). Close the handle afterwards, because it keeps receiving messages and cannot join
+   * again.
+   */
   async leave(): Promise<void> {
     this.#requireJoined('cpg_leave')
     const name = encodeName(this.receiver.group)
@@ -225,11 +233,11 @@ export class Cpg extends Handle<CpgReceiver> {
   }
 
   /**
-   * Multicasts the buffers to the group as one message: cpg_mcast_joined(3). Returns true if the message was sent.
-   * Otherwise, flow control, a membership change or a hung daemon has prevented it, and you should try again.
+   * Multicasts the buffers to the group as one message: cpg_mcast_joined(3). Returns true if the message was sent, and
+   * false if flow control, a membership change or a hung daemon prevented it, in which case you should try again.
    *
    * @throws {RangeError} there are more than 63 buffers, or the message is longer than `atomicBytesMax` (libcpg would
-   * send fragments, which new members miss)
+   * split it into fragments, which new members miss)
    * @throws {CorosyncError} `CS_ERR_NOT_EXIST`: not joined (libcpg would drop the message and return CS_OK)
    */
   mcast(bytes: Uint8Array | readonly Uint8Array[], guarantee: CpgGuarantee = 'AGREED'): boolean {
@@ -302,7 +310,7 @@ export class Cpg extends Handle<CpgReceiver> {
 
 interface CpgReceiver {
   readonly handlers: CpgHandlers
-  /** Name of the group that this handle has joined, so that the name in each message need not be decoded. */
+  /** Name of the group that this handle joined, kept here to avoid decoding it from every message. */
   group: string
 }
 

@@ -1,3 +1,10 @@
+// The core of the CPG transport: one process's membership in a group, from the join to the leave. Incoming CPG messages
+// arrive at `#deliver`, which splits packs of small messages and reassembles fragmented ones (frames.ts), so that the
+// listener receives each message as it was sent. Changes of the group and of the ring go through `ViewMerger` and reach
+// the listener as views. Outgoing messages pass through a queue (send-queue.ts), and are retried if Corosync cannot
+// take them yet. A membership does not survive the death of the daemon, so channel.ts creates a new one when the daemon
+// is back.
+
 import { setTimeout as sleep } from 'node:timers/promises'
 import { markAsUntransferable } from 'node:worker_threads'
 import type { Member } from '@quorate/core'
@@ -20,31 +27,31 @@ import { SendQueue, type SendQueueLimits } from './send-queue.ts'
 /** See `CpgTransportOptions`. */
 export interface MembershipOptions extends Omit<SendQueueLimits, 'atomicBytesMax'>, HandleOptions {
   readonly messageBytesMax: number
-  /** `undefined` if the user has not requested the direct channel. */
+  /** `undefined` unless the user asked for the direct channel. */
   readonly directPort?: number | undefined
 }
 
 interface MembershipListener {
-  /** This process has joined as `self`. The first view follows. */
+  /** Called when this process has joined as `self`, just before the first view is reported. */
   joined(self: Member): void
   event(event: TransportEvent | DirectEvent): void
-  /** The membership has ended: the daemon has died, or has removed this process. Called at most once. */
+  /** Called at most once, if the daemon dies or removes this process from the group. */
   ended(error: Error): void
 }
 
 /** How long a join may wait for its first view. Several ring changes in a row can delay it. */
 const firstViewTimeoutMs = 30_000
-/** How long `close` goes on sending queued messages. A ring change with Corosync's default timeouts takes less. */
+/** How long `close` keeps sending queued messages. A ring change takes less with Corosync's default timeouts. */
 const flushTimeoutMs = 10_000
 const flushPauseMs = 2
 /** How long sending may block the event loop in one turn. */
 const turnMs = 5
-/** The timeout `turnMs` starts only after this many CPG messages: see `#isTurnOver`. */
+/** Number of CPG messages that may be sent before the `turnMs` timeout starts (see `#isTurnOver`). */
 const untimedMax = 32
 
 /**
- * One membership in a group, from the join to the leave. If the daemon dies or removes this process from the group, the
- * membership ends early, and the channel makes a new one.
+ * A single membership in a group. It lasts until `close`, unless the daemon dies or removes this process from the group
+ * first, in which case the channel creates a new one.
  */
 export class Membership {
   readonly #self: Member
@@ -61,7 +68,7 @@ export class Membership {
   /** Settles the promise of `join`. */
   #firstView: { resolve(): void; reject(error: Error): void } | undefined
   #flushPending = false
-  /** Counts the CPG messages that are sent, up to `untimedMax`. Each delivery resets the count. */
+  /** Number of CPG messages sent without reading the clock, at most `untimedMax`. Each delivery resets it. */
   #untimed = 0
   #turnEndMs: number | undefined
   /** Size of the largest message that was rejected since the last `drain`. */
@@ -87,7 +94,8 @@ export class Membership {
   }
 
   static async open(options: MembershipOptions, listener: MembershipListener): Promise<Membership> {
-    // The daemon reports the current ring once, perhaps before the membership exists.
+    // The daemon reports the current ring only once, possibly before the `Membership` is constructed, so ring changes
+    // are buffered until the real handler is in place.
     const rings: CpgTotemConfchg[] = []
     const handlers: CpgHandlers & QuorumHandlers = { totemConfchg: (change) => rings.push(change) }
     const consumers = await Consumers.open()
@@ -105,7 +113,7 @@ export class Membership {
     return membership
   }
 
-  /** Joins `group`. Resolves after the first view was reported. If it fails, only `close` can be called. */
+  /** Joins `group`, and resolves once the first view has been reported. After a failure, only `close` may be called. */
   async join(group: string): Promise<void> {
     const firstView = new Promise<void>((resolve, reject) => {
       this.#firstView = { resolve, reject }
@@ -175,8 +183,8 @@ export class Membership {
   }
 
   /**
-   * Reports a view. No message spans two views: all members drop the fragments of an incomplete message, and its sender
-   * starts over.
+   * Reports a view to the listener. A message never spans two views, because at each view all members drop the
+   * fragments of incomplete messages, and the senders start those messages over.
    */
   #view(view: TransportEvent | undefined): void {
     if (view === undefined || this.#phase === 'over') return
@@ -198,7 +206,7 @@ export class Membership {
     if (frame === undefined) this.#warnOfForeign(message)
     if (frame?.type === 'whole') this.#emit({ type: 'message', from: message.from, bytes: frame.bytes })
     if (frame?.type === 'pack') {
-      // The messages share their memory: transferring one to another thread would empty the others.
+      // The messages in a pack share one buffer, so transferring one to another thread would empty the others.
       markAsUntransferable(message.bytes.buffer)
       for (const bytes of frame.messages) this.#emit({ type: 'message', from: message.from, bytes })
     }
@@ -208,7 +216,7 @@ export class Membership {
     if (this.#queue.needsFlush) this.#flushSoon()
   }
 
-  /** Warns once: another application, or a later version of this transport, uses the same group name. */
+  /** Warns, only once, that another application or a later version of this transport is using the same group name. */
   #warnOfForeign({ group, from, bytes }: CpgMessage): void {
     if (this.#warned) return
     this.#warned = true
@@ -226,7 +234,7 @@ export class Membership {
     this.#flush()
   }
 
-  /** Flushes at the end of this turn of the event loop, so that all messages of the turn are sent together. */
+  /** Flushes in a microtask, so that all messages that the running code queues until then are sent together. */
   #flushSoon(): void {
     if (this.#flushPending) return
     this.#flushPending = true
@@ -246,7 +254,10 @@ export class Membership {
     this.#emit({ type: 'drain' })
   }
 
-  /** Returns false if nothing was sent. If the daemon has died, the dispatch loop ends the membership later. */
+  /**
+   * Returns false if nothing was sent. A dead daemon is not treated as an error here, because the dispatch loop will
+   * notice it and end the membership.
+   */
   #multicast(buffers: readonly Uint8Array[]): boolean {
     try {
       return this.#cpg.open && !this.#isTurnOver() && this.#cpg.mcast(buffers)
@@ -257,10 +268,10 @@ export class Membership {
   }
 
   /**
-   * Returns whether sending has used up its share of this turn of the event loop. Without a limit, a fast sender would
-   * block everything else in the process, even the delivery of its own messages.
+   * Returns whether sending has used up its share of this turn of the event loop. Without this limit, a fast sender
+   * would starve everything else in the process, including the delivery of its own messages.
    *
-   * The clock is read only after `untimedMax` messages, since timing every turn would cost a tenth of the throughput.
+   * The clock is read only after `untimedMax` messages, because timing every turn would cost a tenth of the throughput.
    */
   #isTurnOver(): boolean {
     if (this.#untimed < untimedMax) {
@@ -297,8 +308,8 @@ function throwNoView(): never {
 }
 
 /**
- * Warns that there is no quorum provider, so `quorate` is `null` in every view. `quorum_getquorate` is no substitute:
- * without a provider, it returns true on every node, even in a minority.
+ * Warns that Corosync has no quorum provider, which leaves `quorate` at `null` in every view. We cannot fall back on
+ * `quorum_getquorate`, because without a provider it returns true on every node, even in a minority.
  */
 function warnOfNoQuorum(): void {
   const message =
@@ -316,8 +327,8 @@ const retryPauseMs = 1
 const retryPauseMsMax = 20
 
 /**
- * Tries to send again, because Corosync does not say when it has room. `start` schedules one call of `attempt`. The
- * delay doubles each time, up to `retryPauseMsMax`. `stop` resets it.
+ * Retries sending with exponential backoff, because Corosync does not signal when it has room again. Each `start`
+ * schedules one call of `attempt`, and the delay doubles each time, up to `retryPauseMsMax`, until `stop` resets it.
  */
 export class RetryTimer {
   readonly #attempt: () => void

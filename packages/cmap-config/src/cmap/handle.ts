@@ -1,4 +1,9 @@
-// The common base of `CmapConnection`, which applications use, and `CmapSession`, which `Cmap` uses.
+// The libcmap plumbing that is shared by `CmapConnection` (connection.ts), which applications use directly, and
+// `CmapSession` (session.ts), which is behind the reconnecting `Cmap`. The first half of this file opens a connection
+// to CMAP, Corosync's key-value configuration map, and reads from it without blocking the event loop. The second half
+// receives change notifications: when a tracked key changes, libcmap calls `onNotify`, which copies the key and its old
+// and new values out of native memory and calls the handler of that tracking. For a `Cmap`, the change then goes to
+// tracked.ts, which collects the changes of a reload into one update.
 
 import {
   type Argument,
@@ -27,7 +32,7 @@ import {
   valueBytesMax,
 } from './values.ts'
 
-/** `'icmap'` is the configuration of a daemon, and `'stats'` its counters, which are read-only. */
+/** `'icmap'` holds the daemon's configuration, and `'stats'` holds its read-only counters. */
 export type CmapMap = 'icmap' | 'stats'
 
 export interface CmapConnectionOptions extends HandleOptions {
@@ -35,7 +40,7 @@ export interface CmapConnectionOptions extends HandleOptions {
   readonly map?: CmapMap
 }
 
-/** Numbers of the maps: CMAP_MAP_* in corosync/cmap.h. */
+/** The CMAP_MAP_* constants from corosync/cmap.h. */
 const maps = { icmap: 0, stats: 1 } as const
 
 type OpenedMap = OpenedHandle<Trackings> & Pick<CmapConnectionOptions, 'map'>
@@ -53,13 +58,13 @@ export async function openHandle(
     handle: await createHandle(libcmap, call, lookUp(call, 'map', map, maps)),
     receiver: new Map(),
     onDown,
-    // libcmap returns this status for an event whose tracking was deleted meanwhile.
+    // libcmap returns this status for an event whose tracking was deleted before the event was dispatched.
     skippedStatus: 'CS_ERR_BAD_HANDLE',
     ...options,
   }
 }
 
-/** Memory for the response of cmap_get(3). */
+/** Buffers for the output parameters of cmap_get(3). */
 export class ValueMemory {
   readonly bytes: Buffer = Buffer.alloc(valueBytesMax)
   readonly length: BigUint64Array = BigUint64Array.of(BigInt(valueBytesMax))
@@ -92,8 +97,8 @@ export abstract class CmapHandle extends Handle<Trackings> {
         keys.push(decodeKey(name))
       }
     } catch (error) {
-      // `CS_ERR_NO_SECTIONS` marks the end of the keys. After other errors, the iteration stays open until the
-      // connection ends.
+      // `CS_ERR_NO_SECTIONS` is the normal end of the iteration. After any other error, the iterator stays open until
+      // the connection closes.
       if (!(error instanceof CorosyncError) || error.code !== 'CS_ERR_NO_SECTIONS') throw error
     }
     await this.callOnThread('cmap_iter_finalize', iteration[0] as bigint)
@@ -106,7 +111,7 @@ export abstract class CmapHandle extends Handle<Trackings> {
     return memory.decode()
   }
 
-  /** Returns the argument `track_type` of cmap_track_add(3). @throws {CorosyncError} `CS_ERR_INVALID_PARAM` */
+  /** Encodes `flags` as the `track_type` of cmap_track_add(3). @throws {CorosyncError} `CS_ERR_INVALID_PARAM` */
   protected encodeTracking(key: string, flags: readonly CmapTrackFlag[]): number {
     const bits = encodeFlags('cmap_track_add', flags, trackFlags)
     if (bits === trackFlags.PREFIX)
@@ -115,7 +120,7 @@ export abstract class CmapHandle extends Handle<Trackings> {
     return bits
   }
 
-  /** Calls a function whose second argument is a key. Errors name the key. */
+  /** Calls a libcmap function that takes a key after the handle. Known errors get a hint that names the key. */
   protected async keyedOnThread(name: string, key: string, ...args: Argument[]): Promise<void> {
     const encoded = encodeKey(key, name)
     try {
@@ -132,19 +137,19 @@ export abstract class CmapHandle extends Handle<Trackings> {
 const trackFlags = { ADD: 4, DELETE: 1, MODIFY: 2, PREFIX: 8 } as const
 export type CmapTrackFlag = keyof typeof trackFlags
 
-/** A change of a key. Setting a key to its current value and type is not a change. */
+/** A change to a key. Setting a key to its current value and type does not count as a change. */
 export interface CmapChange {
   readonly event: 'ADD' | 'DELETE' | 'MODIFY'
   readonly key: string
-  /** `undefined` after a `DELETE`. */
+  /** `undefined` for a `DELETE`. */
   readonly value: CmapValue | undefined
-  /** `undefined` before an `ADD`, and for numbers that Corosync increments in place. */
+  /** `undefined` for an `ADD`, and for numbers that Corosync increments in place. */
   readonly oldValue: CmapValue | undefined
 }
 
 export type CmapChangeHandler = (change: CmapChange) => void
 
-/** Handlers of a connection. The keys are the tracking handles of cmap_track_add(3). */
+/** A connection's change handlers, keyed by the tracking handle from cmap_track_add(3). */
 export type Trackings = Map<bigint, CmapChangeHandler>
 
 /** `struct cmap_notify_value`, as koffi passes it. Its `type` is 0 if there is no value. */
@@ -170,7 +175,7 @@ function onNotify(
 ): void {
   to.get(BigInt(tracking))?.({
     event: event === trackFlags.ADD ? 'ADD' : event === trackFlags.DELETE ? 'DELETE' : 'MODIFY',
-    // The key is in a field of fixed length (mar_name_t).
+    // The key sits in a fixed-size field (mar_name_t), so it is safe to copy the maximum length.
     key: decodeKey(copyMemory(key, keyMemoryBytes)),
     value: copyValue(value),
     oldValue: copyValue(oldValue),

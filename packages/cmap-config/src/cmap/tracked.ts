@@ -1,3 +1,9 @@
+// Turns libcmap's per-key notifications (handle.ts) into the updates that `Cmap.track` reports. Ordinarily each change
+// is reported as soon as it arrives. A reload of corosync.conf, however, changes many keys one by one, so `Reloads`
+// detects when a reload is running, and `Tracked` holds back its changes and reports them as a single update at the
+// end. Likewise, after the daemon restarts, `Tracked` reads the keys again and reports all differences together. The
+// comparison of old and new values is in ../changes.ts, and cmap.ts handles the reconnecting.
+
 import { callHandler } from '@quorate/corosync-ffi'
 import { covers, KnownEntries } from '../changes.ts'
 import type { CmapChanges, CmapEntry, CmapKeys } from '../config-map.ts'
@@ -6,15 +12,15 @@ import type { CmapSession } from './session.ts'
 import { splitKeys } from './unsafe-prefixes.ts'
 
 /**
- * Tracks keys of a `Cmap`, and continues after the daemon restarts. Each connection to a daemon is a session. In
- * each session, the entries are read after the tracking has started, so that no change is missed.
+ * Tracks a set of keys across restarts of the daemon. In each session, which is one connection to the daemon, it starts
+ * tracking before it reads the entries, so that no change can slip through in between.
  */
 export class Tracked {
   readonly #parts: readonly CmapKeys[]
   readonly #handler: (changes: CmapChanges) => void
   readonly #known = new KnownEntries()
   #untrack: (() => void)[] = []
-  /** Whether the next report contains the changes since the last session. */
+  /** True if the next report will include the changes that were made while we were disconnected. */
   #reconnected = false
   #stopped = false
 
@@ -23,7 +29,7 @@ export class Tracked {
     this.#handler = handler
   }
 
-  /** Starts in the first session. Returns the existing entries. */
+  /** Starts tracking in the first session, and returns the existing entries. */
   async begin(reloads: Reloads): Promise<CmapEntry[]> {
     try {
       await this.#track(reloads)
@@ -35,7 +41,7 @@ export class Tracked {
     return this.#known.entries
   }
 
-  /** Continues in a new session. Reports the differences since the previous session as soon as no reload is running. */
+  /** Resumes tracking in a new session, and reports what changed since the last one as soon as no reload is running. */
   async resume(reloads: Reloads): Promise<void> {
     this.#known.interrupt()
     await this.#track(reloads)
@@ -76,10 +82,11 @@ export class Tracked {
 const reloadKey = 'config.reload_in_progress'
 
 /**
- * Notices the reloads of one session.
+ * Detects reloads of corosync.conf during one session.
  *
- * Other trackings ask this class whether a reload is in progress, so it must be the first to know. Corosync does not
- * promise an order of notifications. So only this class tracks `reloadKey`, and passes its changes on to the others.
+ * The other trackings ask this class whether a reload is in progress, so it has to learn of a change to `reloadKey`
+ * before they do. Because Corosync does not guarantee the order of notifications, only this class handles that key's
+ * notifications, and it forwards them to the trackings that cover the key.
  */
 export class Reloads {
   readonly #session: Pick<CmapSession, 'track' | 'entries'>
@@ -96,11 +103,12 @@ export class Reloads {
     return this.#inProgress === true
   }
 
-  /** Notices reloads from now on, including one that is already in progress. Calls `onEnd` at the end of each. */
+  /** Starts watching for reloads, including one that is already in progress, and calls `onEnd` after each. */
   async follow(onEnd: () => void): Promise<void> {
     await this.#session.track({ key: reloadKey }, (change) => this.#take(change, onEnd))
     const [entry] = await this.#session.entries({ key: reloadKey })
-    // If a change arrived during the read, keep its value. If `entry` is newer, a notification will follow.
+    // A notification that arrived during the read takes precedence. If `entry` is in fact newer, another notification
+    // will follow.
     this.#inProgress ??= entry?.value === 1
   }
 
@@ -122,7 +130,8 @@ export class Reloads {
   #take(change: CmapChange, onEnd: () => void): void {
     const begins = change.value?.value === 1
     const ends = this.inProgress && !begins
-    // While the handlers take a reload's last change, `inProgress` stays true. So they report nothing until `onEnd`.
+    // Keep `inProgress` true while the handlers receive the change that ends a reload, so that they report nothing
+    // before `onEnd`.
     this.#inProgress = begins || ends
     for (const handler of this.#reloadHandlers) handler(change)
     if (!ends) return

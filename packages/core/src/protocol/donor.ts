@@ -1,4 +1,9 @@
-// Helping joiners to catch up (docs/protocol, "Catching up").
+// The sending side of catching up. A donor is a replica that already had the chosen log when the epoch was installed,
+// and it responds to FETCH requests from the joiners that did not (joiner.ts). It normally sends entries from the log
+// that it keeps in memory. If those entries are gone, or the joiner cannot use them, it sends a snapshot instead, which
+// it encodes one chunk at a time so that it can keep handling commands. Each FETCH carries a credit, the number of
+// chunks that the joiner is ready to receive. This file also decides when old entries are dropped from memory, because
+// a running transfer may still need them. See "Catching up" in docs/protocol.
 
 import { RunningDigest } from '../digest.ts'
 import { sameBallot } from '../model/ballot.ts'
@@ -12,7 +17,10 @@ import type { InputOf } from './input.ts'
 import { reportObstacle, send } from './output.ts'
 import { type ChunksWanted, type DonorState, type InstalledState, memberKey, type State } from './state.ts'
 
-/** Responds to a FETCH of the direct channel, or keeps it if it has overtaken the INSTALL (R8.13). */
+/**
+ * Responds to a FETCH from the direct channel. That channel is not ordered with the ring, so a FETCH can arrive before
+ * the INSTALL of its epoch, and is then kept until this replica adopts the epoch (R8.13).
+ */
 export function onDirectFetch(state: State, from: Process, request: Fetch): void {
   const { promise, installed } = state
   const isEarly = installed === null && promise !== null && sameBallot(promise.ballot, request.ballot)
@@ -48,11 +56,12 @@ export function onFetch(state: State, from: Process, request: Fetch, isDirect = 
 }
 
 /**
- * Handles a joiner whose build no longer supports the machine version of the committed entries. A later VIEW entry
- * raises the version, but is not committed yet.
+ * Handles a joiner whose build is too new to run the machine version of the committed entries. A later VIEW entry
+ * raises the version, but until that entry is committed, this donor has nothing that the joiner can use.
  *
- * If a majority has the VIEW entry, the group will soon commit it, and can then help the joiner. Otherwise the commit
- * may need the joiner's ack. The joiner cannot send an ack before it has caught up, so an obstacle is reported.
+ * If a majority already has the VIEW entry, the group will soon commit it and the joiner only has to wait. Otherwise
+ * the commit may need an ack from the joiner, which cannot ack until it has caught up, so this is reported as an
+ * obstacle.
  */
 function onJoinerTooNew(state: State, { nodeid }: Process): void {
   const { install } = state.installed as InstalledState
@@ -66,12 +75,15 @@ function onJoinerTooNew(state: State, { nodeid }: Process): void {
 }
 
 /**
- * Returns the machine version that the entry after `index` needs. The last VIEW before this entry contains the version.
- * Entry 1 is itself a VIEW, and contains the version that it needs.
+ * Returns the machine version needed to apply the entry after `index`, which the last VIEW entry before it records.
+ * Entry 1 has no predecessor, but is itself a VIEW entry and records its own version.
  */
 const versionAfter = ({ log }: State, index: Index): number => log.versionsAt(Math.max(index, 1)).machine
 
-/** Returns how many more chunks may be in the ring for a joiner, however often it asks (R8.10). */
+/**
+ * Returns how many more chunks this donor may multicast for a joiner. The limit holds however often the joiner asks, so
+ * that commands do not queue behind a transfer (R8.10).
+ */
 function roomFor({ installed, limits }: State, { incarnation }: Process): number {
   const inFlight = installed?.chunksFor.filter((joiner) => joiner === incarnation).length ?? 0
   return limits.chunksInFlightMax - inFlight
@@ -89,23 +101,27 @@ function sendChunk(
   }
 }
 
-/** Notes that a chunk of this donor is no longer in flight. */
+/** Handles the delivery of a chunk that this donor multicast itself, which means that it is no longer in flight. */
 export function onOwnChunk(state: State, { ballot }: EntriesMessage | SnapshotMessage): void {
   const { installed, donor } = state
   if (installed !== null && sameBallot(installed.install.ballot, ballot)) installed.chunksFor.shift()
   if (donor !== null) donor.dropAtMs = dropAtMs(state)
 }
 
-/** Sends the entries up to the base. A joiner that has given up the epoch gets all committed entries instead (R8.9). */
+/**
+ * Sends the entries up to the base, the last entry before the epoch. A joiner that has given up on the epoch gets all
+ * committed entries instead (R8.9).
+ */
 function sendEntries(state: State, wanted: ChunksWanted, { index, upTo }: Fetch): void {
   const { install } = state.installed as InstalledState
   const end = upTo <= install.base ? upTo : Math.max(state.commit, index)
   let after = index
   let left = wanted.credit
-  // The first chunk is sent even if it is empty, because it contains `commit`.
+  // The first chunk is sent even if it is empty, because it tells the joiner this donor's `commit`.
   do {
     if (after < end && !fits(state, after + 1)) {
-      // The entry is too large. If it is committed, a snapshot replaces it. If not, another donor must send it (R8.10).
+      // The next entry is too large for this node's messages. If it is committed, a snapshot can cover it; otherwise
+      // the joiner has to get it from another donor (R8.10).
       if (after < state.commit) sendSnapshot(state, { ...wanted, credit: left }, after)
       return
     }
@@ -118,11 +134,14 @@ function sendEntries(state: State, wanted: ChunksWanted, { index, upTo }: Fetch)
   } while (left > 0 && after < end)
 }
 
-// Upper bounds: bytes that a CHUNK adds to each entry's payload, and bytes of a CHUNK without entries.
+// Upper bounds on a CHUNK's encoding overhead, in bytes: for each entry's length, and for the rest of the message.
 const lengthBytesMax = 5
 const headerBytesMax = 128
 
-/** Whether a message of this node can carry an entry. Entries from nodes with larger messages may not fit. */
+/**
+ * Whether an entry fits into one of this node's messages. It may not, if it was proposed on a node that allows larger
+ * messages.
+ */
 function fits({ log, messageBytesMax }: State, index: Index): boolean {
   return headerBytesMax + lengthBytesMax + log.entry(index).payload.length <= messageBytesMax
 }
@@ -140,7 +159,7 @@ function chunkOf({ log, limits }: State, after: Index, end: Index): EntriesMessa
   return entries
 }
 
-/** Sends a snapshot that reaches further than `after`. If there is none, first lets the machine take one. */
+/** Sends a snapshot that reaches past `after`, first asking the state machine for one if none is usable. */
 function sendSnapshot(state: State, wanted: ChunksWanted, after: Index): void {
   const { donor, log } = state
   const isUsable = donor !== null && donor.at.index >= log.start && donor.at.index > after
@@ -152,14 +171,20 @@ function sendSnapshot(state: State, wanted: ChunksWanted, after: Index): void {
   }
 }
 
-/** Returns the offset from which to send a snapshot. 0 if this donor cannot continue the joiner's snapshot (R8.12). */
+/**
+ * Returns the byte offset at which to resume the joiner's partial snapshot, or 0 if this donor cannot continue it and
+ * has to start over (R8.12).
+ */
 function offsetIn({ at, bytes, digest }: DonorState, partial: PartialSnapshot | null): number {
   if (partial === null || !samePosition(partial, at)) return 0
   const continues = partial.bytes < bytes || (partial.bytes === bytes && digest === null)
   return continues ? partial.bytes : 0
 }
 
-/** Sends the encoded chunks. If the joiner accepts more, asks the machine for the next one (R8.11). */
+/**
+ * Sends the snapshot chunks that are already encoded, as far as the joiner's credit allows. If credit is left over,
+ * asks the state machine to encode the next chunk (R8.11).
+ */
 function sendChunks(state: State, donor: DonorState, wanted: ChunksWanted): void {
   const { partial, credit } = wanted
   const { at: snapshot, versions, source } = donor
@@ -181,13 +206,16 @@ function sendChunks(state: State, donor: DonorState, wanted: ChunksWanted): void
   }
 }
 
-/** Returns when to drop the snapshot. A joiner whose request has timed out can ask again before that (R8.8). */
+/**
+ * Returns the time at which to drop the snapshot if nobody asks for it. This is late enough for a joiner whose request
+ * timed out to ask again and still find the same snapshot (R8.8).
+ */
 function dropAtMs(state: State): number {
   const { nowMs, collectionMs, timeouts } = state
   return nowMs + Math.max(timeouts.snapshotIdleMs, 2 * stallCollectionsMax * collectionMs)
 }
 
-/** Asks the machine for the next chunk. `onEncodedChunk` then continues the request. */
+/** Asks the state machine to encode the next chunk. `onEncodedChunk` resumes the request when it is ready. */
 function encodeNext(state: State, wanted: ChunksWanted): void {
   if (state.snapshotWanted !== null) return
   state.snapshotWanted = wanted
@@ -230,12 +258,15 @@ export function dropSnapshot(state: State): void {
 }
 
 /**
- * A joiner that receives no chunk asks again after at most this many collection timeouts. The takeover timeout must be
- * longer (R8.8).
+ * The longest that a joiner waits for a chunk before it asks again, in collection timeouts. The takeover timeout must
+ * be longer, so that the joiner retries before it starts a new round (R8.8).
  */
 export const stallCollectionsMax = 4
 
-/** The log may grow to this many times `retainedBytesMax` before this replica drops its snapshot (R8.8). */
+/**
+ * A donor keeps the entries after its snapshot for joiners. Once the log exceeds this multiple of `retainedBytesMax`,
+ * it drops the snapshot, so that a slow joiner cannot exhaust its memory (R8.8).
+ */
 const pinnedRetentions = 2
 
 /** Drops committed entries from memory if there are more than the limits allow. */
@@ -243,7 +274,7 @@ export function forgetOld(state: State): void {
   const { log, limits, applied } = state
   if (state.snapshotWanted !== null) return
   if (log.bytes > pinnedRetentions * limits.retainedBytesMax) dropSnapshot(state)
-  // Joiners need the entries after the snapshot, and this replica's next ack needs the chain at the acked index.
+  // Keep the entries after the snapshot, which joiners need, and the chain that this replica's next ack will carry.
   const pinned = Math.min(state.donor?.at.index ?? applied, nextAck(state) ?? applied)
   const end = Math.min(applied, state.written, pinned)
   const excess = end - log.start - limits.retainedEntriesMax
@@ -251,6 +282,9 @@ export function forgetOld(state: State): void {
   while (log.bytes > limits.retainedBytesMax && log.start < end) log.forget(log.start + 1)
 }
 
-/** Returns the index that will be acked next. Writes from before the latest adoption of an epoch cause no ack. */
+/**
+ * Returns the index of the next ack that a pending write will trigger. Writes from before the latest adoption of an
+ * epoch trigger none.
+ */
 const nextAck = ({ writes, adoptions }: State): Index | undefined =>
   writes.find(({ covers }) => covers?.adoption === adoptions)?.covers?.last

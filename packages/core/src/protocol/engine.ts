@@ -1,5 +1,9 @@
-// The protocol as a pure state machine, without I/O, clock or external randomness. Its driver (`replica/`, or the
-// simulator) passes inputs to `step`, and carries out the returned outputs.
+// The entry point of the replication protocol. The engine is a pure state machine with no I/O, clock or external
+// randomness, so the same code runs in production and in the simulator. Its driver (`replica/`, or the simulator)
+// passes each event to `step`, such as a delivered message, a new view or a completed write, and then carries out the
+// outputs that `step` returns: send this message, store these entries, apply those. This file mostly routes inputs to
+// their handlers and keeps track of the timers. To follow a command, read append.ts and then epoch.ts; to follow a
+// membership change, start at round/view.ts. Rule numbers such as R5.12 refer to docs/protocol.
 
 import type { Ballot } from '../model/ballot.ts'
 import { type Process, sameProcess } from '../model/identity.ts'
@@ -48,13 +52,14 @@ import { isAlignmentDue, noteAppliedTime, onWall, tickDueMs } from './time.ts'
 import { BrokenInvariant } from './transitions.ts'
 
 export class Engine {
-  /** Only the engine's handlers may change it. */
+  /** The protocol's state. Callers may read it, but only the engine's handlers may change it. */
   readonly state: State
 
   constructor(options: EngineOptions) {
     this.state = new State(options)
     const { log, commit, applied } = this.state
-    // After a restart, the machine has only its snapshot. It still needs the committed entries that follow.
+    // After a restart, the application's state is only as recent as its snapshot, so replay the later committed
+    // entries.
     if (commit > applied) {
       this.state.outputs.push({ type: 'apply', first: applied + 1, entries: log.slice(applied, commit) })
     }
@@ -65,14 +70,14 @@ export class Engine {
     return this.#take()
   }
 
-  /** When the input `time` is due. Each step can change this deadline. Infinite if there is none. */
+  /** When the driver must next pass the input `time`, or infinity if no timer is running. Any step can change it. */
   get deadlineMs(): number {
     return this.state.stopped ? Number.POSITIVE_INFINITY : deadlineOf(this.state)
   }
 
   /**
-   * Handles one input and returns the outputs, which must be carried out in their order. `nowMs` is monotonic time and
-   * must never decrease.
+   * Handles one input and returns the resulting outputs, which the driver must carry out in order. `nowMs` is monotonic
+   * time and must never decrease.
    */
   step(input: Input, nowMs: number): readonly Output[] {
     const { state } = this
@@ -146,7 +151,10 @@ type Receivers<Messages extends Message> = {
   ) => void
 }
 
-/** Each way ignores the messages that it does not list (R4.10). */
+/**
+ * Handlers for messages that arrive through the ring. The ring and the direct channel each have their own table, and a
+ * message that arrives on the wrong channel is ignored (R4.10).
+ */
 const receivers: Receivers<Exclude<Message, Ask | IndexMessage>> = {
   prepare: onPrepare,
   promise: onPromise,
@@ -188,7 +196,10 @@ function receiveDirect(state: State, received: Received): void {
   dispatch(directReceivers, state, received)
 }
 
-/** A ballot number may rise by at most this much in one step (R5.3). 2^40 rounds at ten per second take 3,000 years. */
+/**
+ * How far a message's ballot number may exceed the highest one seen so far (R5.3). Without a limit, one absurd number
+ * could leave no higher numbers for later ballots. At ten rounds per second, 2^40 rounds take over 3,000 years.
+ */
 const ballotLeapMax = 2 ** 40
 
 const isAbsurd = ({ highestBallotNumber, promised }: State, { number }: Ballot): boolean =>
@@ -211,7 +222,10 @@ function onApplied(state: State, applied: AppliedInput): void {
   forgetOld(state)
 }
 
-/** With policy `votequorum`, the group may continue without a fenced node. So a new round follows (R5.22). */
+/**
+ * Handles a report that a node was fenced. Under the `votequorum` policy, the report may allow a waiting group to
+ * continue without that node, so this replica starts a new round or asks for one (R5.22).
+ */
 function onFenced(state: State, report: InputOf<'fenced'>): void {
   if (!noteFenced(state, report)) return
   if (state.active || state.view === null || state.voters.policy !== 'votequorum') return
@@ -224,7 +238,10 @@ function onTune(state: State, { limits, timeouts }: InputOf<'tune'>): void {
   state.timeouts = timeouts
 }
 
-/** Sends and stores what has accumulated since the last flush. */
+/**
+ * Starts any round that is due, and sends and stores what has accumulated since the last flush. The driver calls for a
+ * flush when no more input is waiting, which lets a burst of commands share one disk write.
+ */
 function flush(state: State): void {
   if (state.roundWanted) {
     state.roundWanted = false
@@ -239,7 +256,7 @@ function flush(state: State): void {
   sendProposals(state)
   persist(state)
   promiseIfReserved(state)
-  // The trial comes last, because it may block the process for seconds.
+  // The trial migration for an upgrade comes last, because it may block the process for seconds.
   requestTrial(state)
 }
 
@@ -271,7 +288,10 @@ function onTime(state: State): void {
   if ((readsDueMs(state) ?? never) <= nowMs) onReadsLate(state, state.installed as InstalledState)
 }
 
-/** Returns the time at which the collection timeout of this replica's own round expires. Pauses extend it (R5.48). */
+/**
+ * Returns the time at which this replica, as coordinator, stops waiting for PROMISEs. A process that was recently
+ * paused waits longer, because the PROMISEs may have arrived without being read yet (R5.48).
+ */
 function collectedMs({ round, pauseMs }: State): number {
   return round !== null && round.install === null && !round.expired ? round.deadlineMs + 2 * pauseMs : never
 }
@@ -280,7 +300,7 @@ function takeoverMs(state: State): number {
   return mayTakeOver(state) ? (state.takeoverMs ?? never) + holdBackMs(state) : never
 }
 
-/** Coordinates a round, because no epoch was installed in time (R5.4). */
+/** Takes over as coordinator, because the previous one did not install an epoch in time (R5.4). */
 function takeOver(state: State): void {
   if (state.lastCoordinator !== null) state.failedCoordinators.add(state.lastCoordinator)
   doubleCollectionTimeout(state)

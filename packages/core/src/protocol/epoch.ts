@@ -1,4 +1,9 @@
-// Adopting an epoch, acks and commit (docs/protocol, "Acks and commit").
+// Enters an epoch and commits its entries. An epoch is the period of normal operation between two rounds, like a term
+// in Raft, and a replica adopts it once its log matches the one that the round chose. From then on, each voter
+// multicasts an ACK when new entries reach its disk, and every replica counts these acks for itself. When a majority of
+// the voters have acked an entry, it is committed and goes to the state machine (replica/loop/apply.ts). Each ack also
+// carries the chain, a running hash of the sender's log, so a replica notices when logs have diverged and asks for a
+// new round. See "Acks and commit" in docs/protocol.
 
 import { type Ballot, sameBallot } from '../model/ballot.ts'
 import {
@@ -26,15 +31,15 @@ import type { InstalledState, QueuedProposal, State } from './state.ts'
 import { advanceCommit, confirmAck, enterEpoch } from './transitions.ts'
 
 /**
- * Adopts the installed epoch (R5.15, R5.18). The log must end at the base, which is the last entry before the epoch.
- * If the log comes from a snapshot, it may also contain the first entries of the epoch (R8.6).
+ * Adopts the installed epoch (R5.15, R5.18). The log must end at the base, which is the last entry before the epoch,
+ * unless it was restored from a snapshot that already covers the epoch's first entries (R8.6).
  *
- * @param queue proposals of the epoch that were delivered while this replica caught up
+ * @param queue the epoch's proposals that were delivered while this replica was catching up
  */
 export function adopt(state: State, queue: readonly QueuedProposal[]): void {
   const installed = state.installed as InstalledState
   const { install } = installed
-  // A snapshot that reached further than the base already contains the first entries of the epoch (R8.6).
+  // Skip any entries that a snapshot already covers, or they would be applied twice (R8.6).
   const entries = epochEntries(install, queue).slice(state.log.last - install.base)
   if (state.group !== null && !sameGroup(state.group, install.group)) forgetDigests(state) // R13.3
   enterEpoch(state, install)
@@ -43,7 +48,7 @@ export function adopt(state: State, queue: readonly QueuedProposal[]): void {
   for (const { body, payload } of entries) state.log.append(body, payload)
   dropPartial(state)
   notify(state, { notice: 'adopted', ballot: install.ballot, base: install.base })
-  // The acks that came while this replica caught up are compared with its log only now (R7.2).
+  // Acks that arrived while this replica was catching up could not be checked against its log until now (R7.2).
   if ([...installed.acks.values()].every((ack) => fits(state, ack))) {
     noteUncommitted(state)
     scheduleOpenCommands(state)
@@ -57,7 +62,10 @@ function epochEntries(install: Install, queue: readonly QueuedProposal[]): Uncha
   return [viewEntry(install), ...queue]
 }
 
-/** Makes the VIEW entry from INSTALL alone, so that all adopters append the same bytes (R4.4). */
+/**
+ * Builds the VIEW entry that opens the epoch. It depends on the INSTALL alone, so that every replica appends exactly
+ * the same bytes (R4.4).
+ */
 function viewEntry(install: Install): Unchained {
   const { ballot, group, voters, participants, members, left, versions, timeMs, clocks, guard } = install
   const shared = { ballot, group, voters, participants, members, left, versions, timeMs, clocks, guard }
@@ -66,8 +74,9 @@ function viewEntry(install: Install): Unchained {
 }
 
 /**
- * Whether a joiner can adopt the epoch with a log that ends at `end`. After a snapshot, `end` may lie after the base.
- * The entries in between must then be the first ones of the epoch (R8.6).
+ * Whether a joiner whose log ends at `end` can adopt the epoch. Normally `end` must be the base itself. A snapshot can
+ * reach past the base, in which case the extra entries must be the epoch's first ones, as this replica received them
+ * (R8.6).
  */
 export function leadsTo(install: Install, queue: readonly QueuedProposal[], end: Position): boolean {
   const covered = epochEntries(install, queue).slice(0, end.index - install.base)
@@ -76,6 +85,10 @@ export function leadsTo(install: Install, queue: readonly QueuedProposal[], end:
   return chain === end.chain
 }
 
+/**
+ * Counts a voter's ack and commits whatever it can. If the ack contradicts this replica's log, the replica leaves the
+ * epoch instead (R7.2, R7.3).
+ */
 export function onAck(state: State, from: Process, ballot: Ballot, ack: Position): void {
   noteUpToDate(state, from, ballot)
   const installed = epochOfVoter(state, from, ballot)
@@ -99,7 +112,10 @@ function noteUpToDate(state: State, from: Process, ballot: Ballot): void {
   if (mayContinueUpgrade(state)) resetTakeover(state) // R5.43
 }
 
-/** Whether an ack agrees with this replica's log. If not, this replica or the sender has missed a message (R7.2). */
+/**
+ * Whether an ack agrees with this replica's log. If it does not, either this replica or the sender missed a message. An
+ * ack for an entry that was already dropped from memory is accepted, because that entry is committed (R7.2).
+ */
 function fits(state: State, { index, chain }: Position): boolean {
   if (index > state.log.last) return false
   const own: Chain | undefined = state.log.chainAt(index)
@@ -107,8 +123,8 @@ function fits(state: State, { index, chain }: Position): boolean {
 }
 
 /**
- * Leaves the epoch after a lost message, and asks for a new round. Other members may stay in the epoch for now, and
- * count every ack that this replica has sent (R7.5).
+ * Leaves the epoch after a lost message, and asks for a new round. The other members may stay in the epoch for a while,
+ * so this replica must assume that they count every ack it sent (R7.5).
  */
 function leaveAfterLoss(state: State): void {
   leaveEpoch(state, 'sent')
@@ -116,7 +132,10 @@ function leaveAfterLoss(state: State): void {
   refuse(state, state.epoch.ballot, 'lost')
 }
 
-/** Acks the log up to `index`, which must be on disk (R7.1, R9.2). A standby acks only once in an epoch (R5.38). */
+/**
+ * Acks the log up to `index`, which must already be on disk (R7.1, R9.2). A standby has no vote in the epoch, and acks
+ * only once to show that it has caught up (R5.38).
+ */
 export function sendAck(state: State, index: number): void {
   const { active, installed, role, log } = state
   if (role === 'learner' || !active || installed === null || index <= installed.sentAck) return
@@ -125,7 +144,7 @@ export function sendAck(state: State, index: number): void {
   send(state, { type: 'ack', ballot: installed.install.ballot, index, chain: log.chainAt(index) as Chain })
 }
 
-/** Commits what enough voters have acked (R7.3). */
+/** Commits the log up to the highest index that a quorum of the voters has acked (R7.3). */
 function tryCommit(state: State): void {
   const { active, installed, log } = state
   if (!active || installed === null) return
@@ -139,13 +158,16 @@ function tryCommit(state: State): void {
   serveReads(state)
 }
 
-/** Notes that an entry of the epoch is committed. In a joint epoch, the takeover timer runs from now on (R5.40). */
+/**
+ * Records that the epoch has committed its first entry. If the voters are being changed, the round that completes the
+ * change is now due, so the takeover timer starts in case the coordinator fails to run it (R5.40).
+ */
 function noteFirstCommit(state: State): void {
   state.sawCommit = state.epoch.ballot
   if (state.voters.next !== undefined) resetTakeover(state)
 }
 
-/** Commits the log up to `index`, and hands the new entries to the machine. */
+/** Commits the log up to `index`, and hands the newly committed entries to the state machine. */
 export function commitUpTo(state: State, index: Index): void {
   const { log, commit } = state
   const entries = log.slice(commit, index)

@@ -1,4 +1,9 @@
-// Catching up with the help of donors (docs/protocol, "Catching up").
+// The receiving side of catching up. A replica becomes a joiner when it accepts an INSTALL but lacks the base, the last
+// entry of the log that the round chose. It sends FETCH to a donor (donor.ts), which responds with chunks of entries,
+// preceded by a snapshot if necessary, and it moves on to the next donor if the transfer stalls. The group keeps
+// running in the meantime, so the joiner queues new proposals until it reaches the base and can adopt the epoch
+// (epoch.ts). Committed entries and snapshots take effect as soon as they arrive, so that a membership change does not
+// undo the progress made so far. See "Catching up" in docs/protocol.
 
 import { RunningDigest } from '../digest.ts'
 import { sameBallot } from '../model/ballot.ts'
@@ -20,7 +25,7 @@ import { dropPartial } from './round/view.ts'
 import type { InstalledState, JoinerState, PartialState, QueuedProposal, State } from './state.ts'
 import { advanceCommit, enterGroup, expectVoters, limitAckBounds } from './transitions.ts'
 
-/** Starts to fetch what this replica's log lacks. */
+/** Starts fetching the part of the chosen log that this replica lacks. */
 export function beginJoining(state: State): void {
   const { install } = state.installed as InstalledState
   state.joiner = {
@@ -43,7 +48,10 @@ export function beginJoining(state: State): void {
   fetchNext(state, state.joiner)
 }
 
-/** Returns the position after which to fetch: `commit`, or for a later generation, the start (R5.31). */
+/**
+ * Returns the position after which to fetch, normally the last committed entry. If the epoch belongs to a later
+ * generation, an operator has forced a log that may lack entries committed here, so everything is fetched (R5.31).
+ */
 function startOf(state: State, install: Install): Position {
   const { commit, log } = state
   if (isOfLaterGeneration(state, install)) return beginning
@@ -56,8 +64,9 @@ function reportProgress(state: State, { at }: JoinerState, to: Index): void {
 }
 
 /**
- * Returns the place of the first donor to ask. If a snapshot is partly received, the sender of its last chunk is asked
- * first (R8.12). Otherwise, the k-th joiner asks the k-th donor (R8.8).
+ * Returns the list index of the first donor to ask. The k-th joiner normally asks the k-th donor, which spreads the
+ * load (R8.8). A joiner that has part of a snapshot returns to the donor that sent the last chunk, because another
+ * donor may have a different snapshot (R8.12).
  */
 function firstDonor(state: State, install: Install): number {
   const { partial, self } = state
@@ -80,13 +89,13 @@ function expectNoChunk(joiner: JoinerState): void {
   joiner.isDirect = false
 }
 
-/** Repeats a direct FETCH through the ring if its connection has closed (R8.13). */
+/** Resends a FETCH through the ring if the direct connection that carried it has closed (R8.13). */
 export function refetchIfDisconnected(state: State): void {
   const { joiner } = state
   if (joiner?.isDirect && !isConnected(state, joiner.asked as Process)) fetchNext(state, joiner)
 }
 
-/** Requests the next chunks if the disk has caught up (R9.6). */
+/** Resumes a transfer that was paused for the disk, once the write backlog has shrunk enough (R9.6). */
 export function continueFetching(state: State): void {
   const { joiner } = state
   if (joiner === null || !joiner.waitsForDisk || mustPauseFetching(state)) return
@@ -115,13 +124,17 @@ function fetch(state: State, joiner: JoinerState): void {
     partial: state.partial === null ? null : { ...state.partial.at, bytes: state.partial.bytes },
     machineVersionMin: state.machineVersions.lowest,
   }
-  // The channel may be silent, and the ring must still get its turn before a takeover (R8.13).
+  // The direct channel may silently drop the request, so leave enough time to retry through the ring before this
+  // replica takes over and starts a new round (R8.13).
   if (joiner.isDirect) resetTakeover(state)
   if (joiner.isDirect) sendTo(state, donor, request)
   else send(state, request)
 }
 
-/** Returns the time at which a joiner asks again if no chunk comes (R8.8). */
+/**
+ * Returns the time at which to ask again if no chunk arrives. The wait grows with the collection timeout and doubles
+ * with each stall, so that on a slow network several donors do not end up sending the same data (R8.8).
+ */
 function askAgainAtMs(state: State, { stalls }: JoinerState): number {
   const { nowMs, collectionMs, timeouts } = state
   const slowness = Math.max(1, collectionMs / timeouts.collectionMs) * 2 ** stalls
@@ -132,9 +145,10 @@ const donorsFor = ({ self }: State, { donors }: Install): readonly Incarnation[]
   donors.filter((donor) => donor !== self.incarnation)
 
 /**
- * Asks again, because the next chunk is late. If some of the requested chunks have come, requests only that many from
- * now on (R8.10). Asks the next donor, except if the current one has just sent a part of a snapshot (R8.12). If a
- * direct FETCH has brought nothing, asks the same donor through the ring (R8.13).
+ * Repeats the FETCH because the next chunk is overdue, normally to the next donor. The same donor is asked again if it
+ * has just sent part of a snapshot (R8.12), or if a direct FETCH brought nothing, in which case the retry goes through
+ * the ring (R8.13). If only some of the requested chunks arrived, the donor may allow fewer in flight, so later
+ * requests ask for only that many (R8.10).
  */
 export function onStall(state: State, joiner: JoinerState): void {
   const { partial } = state
@@ -153,8 +167,8 @@ export function onStall(state: State, joiner: JoinerState): void {
 }
 
 /**
- * Queues a proposal until the log is fetched up to the base, which is the last entry before the epoch (R8.1). If the
- * queue is too long, gives up the epoch (R8.9).
+ * Queues a proposal until the log has been fetched up to the base (R8.1). If the queue outgrows its limit, the joiner
+ * gives up on this epoch (R8.9).
  */
 export function enqueue(state: State, joiner: JoinerState, proposal: QueuedProposal): void {
   if (joiner.overflowed) return
@@ -164,6 +178,10 @@ export function enqueue(state: State, joiner: JoinerState, proposal: QueuedPropo
   else if (joiner.at.index > joiner.install.base) complete(state, joiner)
 }
 
+/**
+ * Gives up on adopting this epoch, but keeps fetching committed entries, so that little is left to fetch after the next
+ * round (R8.9).
+ */
 function overflow(state: State, joiner: JoinerState): void {
   joiner.overflowed = true
   joiner.queue.length = 0
@@ -191,7 +209,7 @@ function countFetched({ fetched }: State, { nodeid }: Process, { length }: Uint8
   fetched.donor = nodeid
 }
 
-/** Returns the state of this joiner if a donor of its epoch sent the message; otherwise `null` (R4.8). */
+/** Returns the joiner's state if the message comes from a donor of the epoch being joined, or else `null` (R4.8). */
 function joinerFor(
   { joiner, installed }: State,
   from: Process,
@@ -202,7 +220,10 @@ function joinerFor(
   return isDonor && participantOf(installed, from) !== undefined ? joiner : null
 }
 
-/** Returns the new entries of a chunk; `null` if the chunk does not continue what was fetched. */
+/**
+ * Returns the entries of a chunk that this joiner still needs, or `null` if the chunk does not continue what it has
+ * fetched. A chunk may overlap or start too late, because joiners also receive chunks meant for others (R8.10).
+ */
 function freshEntries(
   { install, at, overflowed }: JoinerState,
   { from, entries, commit }: EntriesMessage,
@@ -212,12 +233,16 @@ function freshEntries(
   let { chain } = from
   for (const { payload } of entries.slice(0, known)) chain = chainAfter(chain, payload)
   if (chain !== at.chain) return null
-  // Stop at the base, because later entries are in the queue. After an overflow it is empty, so stop at `commit`.
+  // Stop at the base, because later entries come from the queue. After an overflow there is no queue, so take
+  // everything that the donor has committed.
   const end = overflowed ? commit : install.base
   return entries.slice(known, Math.max(known, end - from.index))
 }
 
-/** Applies committed entries immediately, whatever becomes of the epoch (R8.2). */
+/**
+ * Appends and applies the fetched entries that the donor has already committed. They remain valid even if this epoch is
+ * never adopted, so a replica that is far behind makes progress even when views change often (R8.2).
+ */
 function takeCommitted(state: State, joiner: JoinerState, donorCommit: Index): void {
   const { install } = joiner
   const first = joiner.at.index - joiner.tail.length
@@ -237,13 +262,16 @@ function takeCommitted(state: State, joiner: JoinerState, donorCommit: Index): v
   commitUpTo(state, end)
 }
 
-/** Takes the group from INSTALL, because this replica now has committed data of it (R8.5). */
+/**
+ * Takes the group id from the INSTALL ahead of adoption, because this replica now holds committed data and must know
+ * which group and generation that data belongs to (R8.5).
+ */
 function joinGroup(state: State, { group, voters }: Install): void {
   enterGroup(state, group)
   if (state.blank) expectVoters(state, voters)
 }
 
-/** Cuts the entries from `index` on, because committed entries contradict them (R8.3). */
+/** Removes the entries from `index` on, because they conflict with entries that the group has committed (R8.3). */
 function cutDeadTail(state: State, index: Index): void {
   if (index > state.log.last) return
   state.log.truncate(index - 1)
@@ -252,8 +280,9 @@ function cutDeadTail(state: State, index: Index): void {
 }
 
 /**
- * Requests more chunks when all requested ones have arrived, and adopts the epoch once the base is fetched. After an
- * overflow, it fetches all committed entries instead, and then asks for a new round (R8.9).
+ * Decides what to do after a chunk: adopt the epoch if the base has been reached, or request more chunks if all the
+ * requested ones have arrived. A joiner whose queue overflowed instead continues until it has everything that the donor
+ * has committed, and then asks for a new round (R8.9).
  */
 function continueJoining(state: State, joiner: JoinerState, donorCommit: Index, isFresh: boolean): void {
   const { install } = joiner
@@ -268,7 +297,7 @@ function continueJoining(state: State, joiner: JoinerState, donorCommit: Index, 
   else if (isFresh && joiner.credit <= 0) fetchNext(state, joiner)
 }
 
-/** Ends joining, and asks for a new round. */
+/** Stops catching up for this epoch, and asks for a new round. */
 function endJoining(state: State, { ballot }: Install, reason: 'room' | 'lost'): void {
   state.joiner = null
   state.installed = null
@@ -276,8 +305,9 @@ function endJoining(state: State, { ballot }: Install, reason: 'room' | 'lost'):
 }
 
 /**
- * Adopts the epoch with the fetched entries, or asks for a new round if they show that a message was lost (R8.6). If a
- * snapshot has overtaken PROPOSEs, first waits for them (R8.14).
+ * Adopts the epoch with the fetched entries, or asks for a new round if their chain shows that a message was lost
+ * (R8.6). A snapshot on the direct channel can cover proposals that the ring has not delivered here yet. The joiner
+ * then waits for them first, because it would otherwise append them a second time (R8.14).
  */
 function complete(state: State, joiner: JoinerState): void {
   const { install, queue, tail, at } = joiner
@@ -315,11 +345,14 @@ export function onSnapshotChunk(state: State, from: Process, chunk: SnapshotMess
   countFetched(state, from, chunk.bytes)
   if (chunk.digest !== null) restore(state, joiner, partial, chunk.digest)
   continueJoining(state, joiner, chunk.commit, true)
-  // Write this snapshot before chunks of another one can replace its chunks (R9.7).
+  // Make a completed snapshot the current one on disk now, before the chunks of another can overwrite it (R9.7).
   if (state.unsavedSnapshot !== null) persist(state)
 }
 
-/** Adds a chunk to the snapshot that is being received, or starts a new one. Returns `null` if the chunk is useless. */
+/**
+ * Adds a chunk to the snapshot being received, or starts a new snapshot with it. Returns `null` if the chunk can do
+ * neither.
+ */
 function continuePartial(
   state: State,
   joiner: JoinerState,
@@ -343,7 +376,11 @@ function continuePartial(
   return current
 }
 
-/** Whether a chunk may start a new snapshot. All chunks received so far are then discarded (R8.12). */
+/**
+ * Whether a chunk may start a new snapshot, which discards any partly received one. The chunk may have been meant for
+ * another joiner, so a partial snapshot is abandoned only if no donor can continue it and the chunk looks like the
+ * response to this joiner's own FETCH (R8.12).
+ */
 function mayStart(
   state: State,
   { install, asked, credit, creditMax }: JoinerState,
@@ -360,8 +397,9 @@ function mayStart(
 }
 
 /**
- * Restores the state of a complete snapshot. The replica's `epoch` does not change yet (R8.5). If the digest is wrong,
- * donors have sent chunks of different states, and the transfer starts over.
+ * Restores the state from a fully received snapshot. The replica's `epoch` does not change until adoption, because it
+ * must not claim an epoch whose entries it may still lack (R8.5). A wrong digest means that the chunks came from donors
+ * with different states, and the transfer starts over.
  */
 function restore(state: State, joiner: JoinerState, partial: PartialState, digest: number): void {
   if (partial.digest.finish() !== digest) {

@@ -1,16 +1,18 @@
-// The application's part of the replicated state. It runs the machine's functions. If one throws, its changes are
-// undone.
+// Holds the application's part of the replicated state, and calls the reducers and other machine functions that change
+// it. For each entry, `ReplicatedState` (../state/replicated-state.ts) passes the commands to `apply`, which runs their
+// reducers on an immer draft, checks the result and makes it the new state. A function that throws has its changes
+// undone, so a rejected or failed command leaves the state as it was. States are always frozen, even in production,
+// because otherwise readers could modify them and `Object.isFrozen` could give different results on different replicas.
 //
-// - Reducers change immer drafts. Making and finishing a draft takes several times as long as a small command, so many
-//   commands share one draft.
-// - Once a command has put an object into a draft, the next command gets a new draft. In the old draft, immer would let
-//   the next command change the object itself instead of a copy. The change would then also appear wherever else the
-//   state or the application uses the object.
-// - If a command is rejected or fails, its draft is dropped. The commands before it run again on a new draft. Tables
-//   are not drafts: a journal undoes their changes.
-// - A draft stays open during a pause. So the places of pauses do not affect which commands share a draft.
-// - States are always frozen, in production too. Otherwise `Object.isFrozen` could return different results on
-//   different replicas, and readers could change the state.
+// Creating and finishing a draft takes several times as long as a small command, so consecutive commands share a draft.
+// This has three consequences:
+//
+// - When a command is rejected or fails, the whole draft is discarded, and the commands before it run again on a new
+//   one. Tables are not drafts, so a journal undoes their changes instead.
+// - Once a command has put an object into the draft, the next command gets a new draft. Otherwise immer would let that
+//   command modify the object itself rather than a copy, and the change would show up wherever else the state or the
+//   application refers to the object.
+// - A draft stays open across a pause, so that where a replica pauses has no effect on which commands share a draft.
 
 import { freeze, isDraftable } from 'immer'
 import { QuorateError, Rejection } from '../../errors.ts'
@@ -43,7 +45,7 @@ import { canServeAnotherCommand, checkDraft, checkState, peekState } from './sta
 
 const immer = createImmer({ autoFreeze: true })
 
-/** After this many bytes of commands, the fingerprint is updated. An update takes up to 10 ms. */
+/** Bytes of commands after which the fingerprint is updated. One such update takes up to 10 ms. */
 const newBytesMax = 4 * 1024 * 1024
 
 interface Batch {
@@ -53,7 +55,7 @@ interface Batch {
   readonly responses: CommandResponse[]
 }
 
-/** The application's state for readers, snapshots and digests. */
+/** The read-only view of the application's state that readers, snapshots and digests use. */
 export type ReadableApplication = Pick<ApplicationState, 'state' | 'save' | 'fingerprint'>
 
 export class ApplicationState {
@@ -61,11 +63,11 @@ export class ApplicationState {
   #machine: Machine
   readonly #tables: StateTables
   #state: object = Object.freeze({})
-  /** The state and its machine at the last `finalize`. */
+  /** The state and its machine as of the last `finalize`, to which `rollback` returns. */
   #final: object = this.#state
   #finalMachine: Machine
   #newBytes = 0
-  /** Estimated memory of `#final`, without its tables. */
+  /** Estimated size of `#final` in bytes, excluding its tables. */
   #finalBytes = estimateBytes(this.#final)
   /** The tables of `#state`. */
   #trees: readonly TableTree[] = []
@@ -80,12 +82,12 @@ export class ApplicationState {
     return this.#machine.functions
   }
 
-  /** The state for readers: frozen, with tables that never change. */
+  /** The state as readers see it. It is frozen, and later commands do not change its tables. */
   get state(): unknown {
     return this.#tables.readable(this.#state)
   }
 
-  /** Estimated memory. Changes of tables count immediately, and all others from the next `finalize` on. */
+  /** Estimated size in bytes. Changes to tables count immediately, and other changes only after the next `finalize`. */
   get bytes(): number {
     let bytes = this.#finalBytes
     for (const tree of this.#trees) bytes += tree.bytes
@@ -98,7 +100,7 @@ export class ApplicationState {
   }
 
   /**
-   * Returns one response for each command. A rejected or failed command changes nothing.
+   * Runs the commands in order and returns one response for each. A rejected or failed command changes nothing.
    *
    * @throws an error that other replicas might not get (see `isDeterministic`). The caller must then `rollback`
    */
@@ -108,12 +110,13 @@ export class ApplicationState {
       place = yield* this.#applyWithOneDraft(batch, place, commands.count)
       if (batch.responses[place - 1] instanceof RejectedResponse) commands.noteRejection?.(place - 1)
     }
-    // A command that was undone to run again has left a response, even if the source has dropped it since.
+    // The source may drop its remaining commands after a rejection. Some of them may already have run once and been
+    // undone, so their leftover responses are cut off.
     batch.responses.length = commands.count
     return batch.responses
   }
 
-  /** Calls `onMembership`. If it throws, its changes are undone, and `context` has the failure. */
+  /** Calls each `onMembership` handler. If one throws, its changes are undone and `context` records the failure. */
   *changeMembership(change: MembershipChange, context: EntryContext, pacer: Pacer): Steps<void> {
     for (const [place, onMembership] of this.functions.onMembership.entries()) {
       if (pacer.mustPause()) yield
@@ -127,7 +130,7 @@ export class ApplicationState {
     }
   }
 
-  /** Must be called when the determinism guard starts. The guard then watches dates and byte arrays in the state. */
+  /** Must be called when the determinism guard starts, so that it watches the dates and byte arrays in the state. */
   startGuard(): void {
     registerMutables(this.#state)
   }
@@ -135,8 +138,8 @@ export class ApplicationState {
   /** Fills this empty state by migrating `old`, the state of the previous version as readers see it. */
   migrateFrom(old: unknown, context: EntryContext, report: (reset: ResetSetting) => void): void {
     const { migrate = () => old, carrySettings } = this.functions
-    // One entry can run several migrations. The version serves as the index of the call, so that each migration draws
-    // different random numbers.
+    // One entry can run several migrations. Using the version as the call's index gives each of them different random
+    // numbers.
     context.beginCall(this.#machine.version, 'migrate')
     const migrated = this.#guarded(() => carrySettings(old, migrate(old, context), report), true)
     context.endCall()
@@ -164,7 +167,7 @@ export class ApplicationState {
     this.#tables.finalize()
   }
 
-  /** Returns the state as a value that a `ChunkEncoder` takes. */
+  /** Returns the state in a form that `ChunkEncoder` can encode. */
   save(): unknown {
     return this.#tables.save(this.#state)
   }
@@ -176,7 +179,7 @@ export class ApplicationState {
     return { state, save: () => saved, fingerprint: () => fingerprintOf(state) }
   }
 
-  /** @param saved a state of `machine` that `save` returned. No other code may still use it */
+  /** @param saved a state of `machine`, as returned by `save`. No other code may keep using it */
   restore(saved: unknown, machine: Machine): void {
     const restored = this.#tables.restore(saved)
     this.#replace(this.#indexed(restored, machine))
@@ -195,7 +198,7 @@ export class ApplicationState {
     return fingerprintOf(this.#state)
   }
 
-  /** Applies as many commands as can share one draft, starting at `start`. Returns the place of the next command. */
+  /** Applies as many commands from `start` on as can share one draft, and returns the position of the next command. */
   *#applyWithOneDraft(batch: Batch, start: number, end: number): Steps<number> {
     let place = start
     let haveAllRun = false
@@ -211,17 +214,17 @@ export class ApplicationState {
     } catch (thrown) {
       const error = undo(thrown)
       if (!haveAllRun) return yield* this.#applyWithout(batch, start, place, error)
-      // The commands ran, but the state that they made is not valid.
+      // Every reducer returned, but the resulting state is invalid. If only one command ran, it is the culprit.
       if (place === start + 1) return yield* this.#applyWithout(batch, start, start, error)
-      // Applying each command alone shows which one is at fault.
+      // Otherwise, apply the commands one at a time to find out which one is at fault.
       for (let each = start; each < place; each++) yield* this.#applyWithOneDraft(batch, each, each + 1)
     }
     return place
   }
 
   /**
-   * Records the response to the command at `failed`, and applies those before it again. Returns the place of the next
-   * command.
+   * Records the error response for the command at `failed`, and reapplies the commands from `start` up to it, whose
+   * changes were discarded with the shared draft. Returns the position of the next command to run.
    */
   *#applyWithout(batch: Batch, start: number, failed: number, error: unknown): Steps<number> {
     const { failures } = batch.context
@@ -230,15 +233,15 @@ export class ApplicationState {
     const ownFailures = failures.length - failuresBefore
     for (let each = start; each < failed; ) each = yield* this.#applyWithOneDraft(batch, each, failed)
     if (failures.length === failuresBefore + ownFailures) return failed + 1
-    // An earlier command has now failed, too: the state that it made is not valid. Run the command at `failed` again,
-    // without the changes of the earlier one.
+    // One of the earlier commands has now failed too, because the state that it produced is invalid. The command at
+    // `failed` had seen that state, so forget its failure and let it run again.
     failures.splice(failuresBefore, ownFailures)
     return failed
   }
 
   /**
-   * Returns a function that undoes all later changes after an error, and returns the error. That function throws the
-   * error instead if other replicas might not get it.
+   * Sets a savepoint, and returns an error handler that undoes all changes made since and returns the error. If other
+   * replicas might not get the same error, the handler rethrows it instead.
    */
   #mark(context: EntryContext): (thrown: unknown) => unknown {
     const rollback = context.mark()
@@ -287,10 +290,13 @@ export class ApplicationState {
     return response
   }
 
-  /** Returns a function that rejects the running command or timer if it has added to the state meanwhile (R10.11). */
+  /**
+   * Measures the state before a command or timer runs, and returns a check that rejects the call if the state has grown
+   * since (R10.11).
+   */
   #forbidGrowth(draft: object, context: EntryContext, freedBytes = 0): () => void {
     const measure = (): number => {
-      // Only a valid state has a size.
+      // `peekState` also validates the draft, because only a valid state can be measured.
       const state = peekState(draft, this.#state, this.functions.hasParts)
       return context.bytes + estimateGrowth(state, this.#state)
     }
@@ -323,7 +329,7 @@ export class ApplicationState {
     return isGuarded() ? failOnViolation(() => forbidWrites(journaled)) : journaled()
   }
 
-  /** Checks the state that commands or `onMembership` made, and makes it the current one. */
+  /** Validates the state that commands or `onMembership` produced, and makes it the current state. */
   #accept(state: object): void {
     this.#tables.checkPlaces(state, this.#state)
     checkState(state, this.#state, this.functions.hasParts)
@@ -335,7 +341,10 @@ export class ApplicationState {
     return this.#tables.isEmpty ? state : this.#tables.indexLike(functions.initial(), state)
   }
 
-  /** For a state that `initial` or `migrate` returned. A restored state was checked before its snapshot was taken. */
+  /**
+   * Validates and installs a state from `initial` or `migrate`. Restored states skip the validation, because they
+   * passed it before their snapshot was taken.
+   */
   #checkAndReplace(state: unknown): void {
     checkState(state, {}, this.functions.hasParts)
     this.#replace(state)
@@ -355,7 +364,10 @@ export function checkIsState(state: unknown): void {
     throw new QuorateError('BadOption', `A state must be an object, array, Map or Set (got ${String(state)})`)
 }
 
-/** Timers and `done` have no caller who could receive a rejection. So it is a failure, unless it postpones a timer. */
+/**
+ * Returns whether an error is an ordinary rejection rather than a failure. Timers and an effect's `done` have no caller
+ * to receive a rejection, so theirs count as failures, except for a rejection that postpones a timer.
+ */
 const isExpectedRejection = (error: unknown, { phase, mayPostpone }: EntryContext): error is Rejection =>
   error instanceof Rejection && (phase === 'commands' || (mayPostpone && isReservedCode(error.code)))
 

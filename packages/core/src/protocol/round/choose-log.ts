@@ -1,4 +1,10 @@
-// Chooses the log that the group continues, from PROMISEs alone (docs/protocol, "Choosing the log").
+// Chooses the log that the group continues after a round. The choice is a pure function of the members' PROMISEs, and
+// must keep every entry that may have been committed. As in Raft, only logs of the highest epoch are candidates, and
+// usually they differ only in length, so the longest one wins. Unlike in Raft, two logs of the same epoch can also
+// conflict, because Corosync may deliver different messages on the two sides of a partition. `chooseLog` then counts
+// the voters that can have acked each conflicting entry and follows the one that may be committed, or makes no choice
+// if it cannot tell. Logs are compared by their chains, the running hashes of all entries up to an index.
+// docs/safety.md works through an example, and "Choosing the log" in docs/protocol has the rules.
 
 import { compareBallots, sameBallot } from '../../model/ballot.ts'
 import type { Chain, Index, Participant, Position } from '../../model/entry.ts'
@@ -19,7 +25,10 @@ export type Choice =
    * voters or an operator can decide.
    */
   | { readonly choice: 'ambiguous'; readonly index: Index }
-  /** Conflicting entries at this index are committed: the transport has broken its guarantees. */
+  /**
+   * Members have committed conflicting entries at this index, or are `certain` of them. This can only happen if the
+   * transport broke its ordering guarantees.
+   */
   | { readonly choice: 'broken-order'; readonly index: Index }
 
 export const lastIndex = ({ commit, chains }: PromiseMessage): Index => commit + chains.length - 1
@@ -33,14 +42,14 @@ export const endOf = (promise: PromiseMessage): Position => ({
 export const shownChain = ({ commit, chains }: PromiseMessage, index: Index): Chain | undefined =>
   chains[index - commit]
 
-/** Whether a participant of an epoch is among `voters`, with the store that it had then. */
+/** Whether a participant of an epoch is among `voters` and still has the same store, so that it remembers its acks. */
 export const isHere = ({ nodeid, storeId }: Participant, voters: readonly Promised[]): boolean =>
   voters.some((voter) => voter.nodeid === nodeid && voter.promise.storeId === storeId)
 
 export const absentVoters = (set: VoterSet, voters: readonly Promised[]): number[] =>
   allVoters(set).filter((nodeid) => !voters.some((voter) => voter.nodeid === nodeid))
 
-/** Returns the highest epoch of the members that are not blank. */
+/** Returns the highest epoch that any of these members has adopted, or `undefined` if all of them are blank. */
 export function highestEpoch(members: readonly Pick<Promised, 'promise'>[]): EpochRecord | undefined {
   let highest: EpochRecord | undefined
   for (const { promise } of members) {
@@ -60,7 +69,11 @@ export function candidatesOf<T extends Pick<Promised, 'promise'>>(all: readonly 
   return showing.filter(({ promise }) => ballot !== undefined && sameBallot(promise.epoch.ballot, ballot))
 }
 
-/** Whether the voter remembers everything that it ever acked (R2.2). `highest` is the epoch of the candidates. */
+/**
+ * Whether a voter remembers everything that it ever acked, judging by the store id that the candidates' epoch,
+ * `highest`, lists for its node. A blank voter qualifies only if it is listed with its current store: it took part in
+ * that round but never adopted the epoch, so it has no acks to forget (R2.2).
+ */
 export function isIntact({ nodeid, promise }: Promised, highest: EpochRecord | undefined): boolean {
   const listed = highest?.participants.find((each) => each.nodeid === nodeid && each.role === 'voter')
   if (!promise.blank) return listed === undefined || listed.storeId === promise.storeId
@@ -93,8 +106,9 @@ function highestCommit(all: readonly Promised[]): Position | null {
 }
 
 /**
- * Whether an entry may be committed if these nodes can have acked it (R6.4). Voter participants whose acks nobody here
- * remembers may have acked anything.
+ * Whether an entry may have been committed, given the nodes that may have acked it according to their PROMISEs (R6.4).
+ * Voters of the epoch that are absent or have lost their stores cannot say what they acked, so they are assumed to have
+ * acked the entry too.
  */
 function mayBeQuorum(
   set: VoterSet,
@@ -104,25 +118,31 @@ function mayBeQuorum(
 ): boolean {
   const voting = participants.filter(({ role }) => role === 'voter')
   const unknown = voting.filter((each) => !isHere(each, voters)).map(({ nodeid }) => nodeid)
-  // With policy `votequorum`, a node of the voter set can be a standby in an epoch (R5.44, R5.45).
+  // Under the `votequorum` policy, a node of the voter set may have been a standby in the epoch, in which case its acks
+  // did not count (R5.44, R5.45).
   const standbys = participants.filter(({ role }) => role === 'standby').map(({ nodeid }) => nodeid)
   const counted = ackers.filter((nodeid) => !standbys.includes(nodeid))
   const everybodyIsHere = absentVoters(set, voters).length === 0
   return electorates(set).every((electorate) => {
     const count = (nodeids: readonly number[]): number =>
       electorate.filter((nodeid) => nodeids.includes(nodeid)).length
-    // If no voter is absent, the unknown ones have lost their stores. A high count could make the group wait (R6.5),
-    // but waiting does not bring lost stores back. So R6.4 limits the count to N − majority.
+    // If every voter is present, the unknown voters are those that lost their stores. Counting too many of them could
+    // make the choice ambiguous (R6.5), and the group would wait for data that will never come back. R6.4 therefore
+    // counts at most N − majority of them.
     const unknownMax = electorate.length - (everybodyIsHere ? majorityOf(electorate) : 0)
     const needed = set.policy === 'majority' ? majorityOf(electorate) : voting.length
     return count(counted) + Math.min(count(unknown), unknownMax) >= needed
   })
 }
 
-/** Whether an entry may be committed if these nodes can have acked it. */
+/** Whether an entry may have been committed, given the nodes that may have acked it. */
 type MayBeCommitted = (ackers: readonly number[]) => boolean
 
-/** Follows the logs from `at` until all have ended. At each conflict, drops some of them (R6.3 to R6.5). */
+/**
+ * Walks the logs forward from `at`, one index at a time, and returns the position where the last of them ends. Where
+ * they conflict, it continues with only the logs that have the winning entry, or gives up if there is no winner (R6.3
+ * to R6.5).
+ */
 function climb(logs: readonly Promised[], at: Position, mayBeCommitted: MayBeCommitted): Choice {
   let followers = logs
   let base = at
@@ -150,7 +170,11 @@ function contentsAt(logs: readonly Promised[], index: Index): Map<Chain, Promise
 
 const onlyKey = (contents: ReadonlyMap<Chain, unknown>): Chain => contents.keys().next().value as Chain
 
-/** Returns the entry to follow among conflicting ones (R6.4, R6.5). */
+/**
+ * Picks one of the conflicting entries at `index` (R6.4, R6.5). If only one of them may be committed, it wins, and if
+ * none may be, any choice is safe. If several may be, `certain` breaks the tie: a voter whose own ack came back within
+ * the epoch received its entry before any message was skipped, so the rival entries cannot be committed.
+ */
 function decide(
   contents: ReadonlyMap<Chain, readonly Promised[]>,
   index: Index,

@@ -1,5 +1,10 @@
-// The coordinator's side of a round (docs/protocol, "Rounds"): PREPARE, the decision about the responses, and
-// INSTALL.
+// The coordinator's side of a round, the Paxos-like exchange in which the members agree on one log after a membership
+// change. The coordinator multicasts PREPARE with a new ballot, and each member describes its log in a PROMISE
+// (promise.ts). Once all have responded or the collection timeout expires, the coordinator checks that the view is
+// primary, which normally means that a majority of the voters is present with their data (primary.ts). It then chooses
+// the log (choose-log.ts) and multicasts INSTALL to start the new epoch (install.ts). If it cannot, it reports the
+// obstacle and decides again when another PROMISE arrives. The ordinary path is `startRound`, `onPromise`, `decide`,
+// `install` and `sendInstall`. See "Rounds" in docs/protocol.
 
 import { sameBallot } from '../../model/ballot.ts'
 import { beginning, type Participant, type Position, type ViewMember } from '../../model/entry.ts'
@@ -37,12 +42,16 @@ import { awaitsVote, markStandbys } from './votequorum.ts'
 /** Minimum number of collection timeouts between an INSTALL and a postponed round (R5.7). */
 const causedRoundCollections = 10
 
-/** Starts a round that this replica coordinates. The round carries out the operator's order, if any (R5.30). */
+/**
+ * Starts a round with this replica as coordinator. If an operator's `force` order is pending, the round carries it out
+ * (R5.30).
+ */
 export function startRound(state: State): void {
   const { view, force } = state
   state.roundWanted = false
   state.delayedRoundMs = null
-  // A member that does not count in this view (R5.6) starts a round only if an operator orders it.
+  // A member that knows it is being left out of this view's rounds would only disturb the others (R5.6), so it starts a
+  // round only on an operator's order.
   if (view === null || (state.uncounted !== null && force === null)) return
   state.highestBallotNumber = Math.max(state.highestBallotNumber, state.promised.number) + 1
   const { nodeid, incarnation } = state.self
@@ -75,8 +84,9 @@ export function doubleCollectionTimeout(state: State): void {
 }
 
 /**
- * Starts a round because of a late PROMISE or a REFUSE. The first such round in a view starts immediately. Later ones
- * are postponed, unless the epoch cannot commit meanwhile and a longer timeout may help (R5.7).
+ * Starts another round after an INSTALL, because a PROMISE arrived late or a member sent REFUSE. The first such round
+ * in a view starts immediately. Later ones are postponed so that a slow member cannot keep interrupting the group,
+ * unless the epoch is waiting for a joiner anyway and the collection timeout can still grow (R5.7).
  */
 function startCausedRound(state: State, install: Install): void {
   const isUrgent = needsJoiner(install) && state.collectionMs < state.timeouts.collectionMsMax
@@ -95,7 +105,10 @@ function needsJoiner(install: Install): boolean {
   return !isEnough(install, (nodeid) => current.some((each) => each.nodeid === nodeid))
 }
 
-/** Notes a PROMISE (R5.10). If this replica coordinates the round, the PROMISE may decide it, or cause the next one. */
+/**
+ * Handles a PROMISE. Every member records who promised (R5.10). At the coordinator, the PROMISE may also complete the
+ * round or, if it arrives after the INSTALL, cause another one.
+ */
 export function onPromise(state: State, from: Process, promise: PromiseMessage): void {
   state.highestBallotNumber = Math.max(state.highestBallotNumber, promise.ballot.number)
   if (state.promise !== null && sameBallot(state.promise.ballot, promise.ballot)) {
@@ -112,7 +125,7 @@ export function onPromise(state: State, from: Process, promise: PromiseMessage):
   else if (mayCount(state, round, from)) startCausedRound(state, round.install)
 }
 
-/** True if the sender of a late PROMISE or a REFUSE might count in another round. */
+/** Whether the sender of a late PROMISE or a REFUSE could take part in another round, making one worth starting. */
 function mayCount(state: State, round: RoundState, from: Process): boolean {
   const promise = round.promises.get(memberKey(from))?.promise
   if (claimantsOf(round, from.nodeid) > 1) {
@@ -124,7 +137,7 @@ function mayCount(state: State, round: RoundState, from: Process): boolean {
   return !isOutsider(state, promise, isChoice(round)) && canRun(promise, agreed)
 }
 
-/** Handles a REFUSE, which can cause another round if it names the ballot of this replica's round (R5.14). */
+/** Handles a REFUSE. Only the coordinator of the rejected ballot reacts by starting another round (R5.14). */
 export function onRefuse(state: State, from: Process, refusal: Refuse): void {
   const { promised, ballot, reason } = refusal
   if (reason !== 'stranger') {
@@ -142,7 +155,11 @@ export function onRefuse(state: State, from: Process, refusal: Refuse): void {
   }
 }
 
-/** Handles a stranger's REFUSE. The round no longer waits for the stranger (R5.25). */
+/**
+ * Handles a REFUSE from a stranger, a process of another group, for which the round now stops waiting (R5.25). If the
+ * stranger has a group and this replica has none, this replica stops starting rounds, because all it could do is create
+ * a second group beside the existing one (R5.6).
+ */
 function meetStranger(state: State, refusal: Refuse): void {
   if (refusal.group !== null && state.group === null) state.uncounted ??= 'beside-strangers'
   decide(state)
@@ -158,6 +175,10 @@ interface Deciding {
   readonly voters: VoterSet
 }
 
+/**
+ * Tries to conclude this replica's round with the responses received so far. Normally it does nothing until all members
+ * have responded or the collection timeout has expired (R5.11).
+ */
 export function decide(state: State): void {
   const { round, view } = state
   if (round === null || view === null || round.install !== null || hasLapsed(state, round)) return
@@ -173,14 +194,18 @@ export function decide(state: State): void {
     reportObstacle(state, split)
     return
   }
-  // Siblings also share a round if a member's generation replaces them all. The round then needs that member (R5.51).
+  // Sibling generations can meet in an ordinary round if some member's generation replaces them all. Nothing can be
+  // installed until that member has responded (R5.51).
   if (!isChoice(round) && responses.some(({ promise }) => areSiblings(promise.group, group))) return
   const deciding = { state, round, view, group, voters: votersOf(state, group, responses) }
   if (round.force === null) install(deciding, responses)
   else installForced(deciding, responses, round.force)
 }
 
-/** Whether each member has sent a PROMISE, is a stranger, has no wait budget (R5.47), or was named as missing by the operator. */
+/**
+ * Whether the round has nobody left to wait for. It waits for a PROMISE from every member, except for strangers,
+ * members that have used up their wait budget by being late (R5.47), and nodes that the operator named as missing.
+ */
 function haveAllResponded(
   state: State,
   { promises, refusals, force }: RoundState,
@@ -188,7 +213,7 @@ function haveAllResponded(
 ): boolean {
   return members.every((member) => {
     const key = memberKey(member)
-    // A round in which this replica wants to vote again is useless without it (R5.45).
+    // A returning voter starts this round to get its vote back, so it must not leave itself out (R5.45).
     if (key === memberKey(state.self) && awaitsVote(state)) return promises.has(key)
     const isGivenUp =
       force?.missing.includes(member.nodeid) ?? !(mayWaitFor(state, key) || isKeptByChange(state, member))
@@ -210,7 +235,8 @@ function install(
   const attendance = attendanceOf(round, view, voters, responses)
   const verdict = judgeView(attendance)
   if (verdict.primary === 'no') {
-    // Without its own PROMISE, this replica would name itself as missing, or take its group for a new one.
+    // Report nothing until this replica's own PROMISE has arrived, or the report would list this replica as missing, or
+    // mistake its group for a new one.
     if (round.promises.has(memberKey(state.self)))
       reportObstacle(state, leftOut ?? explainSplit(state) ?? explainMissing(deciding, verdict.obstacle))
     return
@@ -224,15 +250,16 @@ function install(
     return
   }
   if (!verdict.isComplete) notify(state, { notice: 'intact-minority', intact: verdict.intact })
-  // A change starts only if the old voters are known to have all committed entries (R5.39).
+  // Start a change of the voters only if the old voters are known to have every committed entry (R5.39).
   const change = verdict.isComplete ? state.change : null
   const next = verdict.bootstrap ? firstVoters(voters, state.votersMax) : nextVoters(attendance, change)
   installAt(deciding, markStandbys(attendance, responses), base, next)
 }
 
 /**
- * Returns the obstacle to report. Some of the missing voters may be in the view, but as strangers. If the group needs
- * them for a quorum, the obstacle names them. Otherwise, it names the other missing voters.
+ * Refines the obstacle that the operator sees when voters are missing. Some of them may in fact be in the view, but as
+ * strangers. The obstacle names those strangers if there can be no quorum without them, and otherwise names the voters
+ * that are really absent.
  */
 function explainMissing({ state, voters }: Deciding, obstacle: Obstacle): Obstacle {
   if (obstacle.reason !== 'no-quorum' && obstacle.reason !== 'bootstrap') return obstacle
@@ -252,7 +279,7 @@ function isBystander(state: State, voters: VoterSet): boolean {
   return state.group !== null && !mayNeverHaveStarted(state) && !allVoters(voters).includes(state.self.nodeid)
 }
 
-/** Sends the INSTALL that an operator has ordered (R5.30). */
+/** Sends the INSTALL of a round that an operator forced, or reports why the order cannot be carried out (R5.30). */
 function installForced(deciding: Deciding, responses: readonly PrepareResponse[], force: Force): void {
   const { state, round, view, voters } = deciding
   const base = forcedBase(attendanceOf(round, view, voters, responses), force)
@@ -262,8 +289,8 @@ function installForced(deciding: Deciding, responses: readonly PrepareResponse[]
   }
   const able = ableAt(state, base, responses)
   const forced = force.voters ?? ended(voters)
-  // At least one participant must vote. Otherwise the new epoch could commit nothing, and absent voters would join it
-  // later and archive their own state (R5.30).
+  // At least one participant must be a voter. Otherwise the new epoch could never commit anything, yet the absent
+  // voters would archive their own state when they joined it later (R5.30).
   if (able.length === 0) reportObstacle(state, versionObstacle(agreedAt(base, responses), responses))
   else if (votingIn(forced, able).length > 0) installAt(deciding, able, base, forced)
   else reportObstacle(state, { reason: 'no-voter', voters: forced.nodeids })
@@ -286,7 +313,12 @@ function versionObstacle(needed: AgreedVersions, responses: readonly PrepareResp
   return { reason: 'version', ...unableFor(needed, responses) }
 }
 
-/** @param voters the voter set of the new epoch */
+/**
+ * Settles the protocol and machine versions of the new epoch and sends INSTALL, or reports that the members have no
+ * version in common.
+ *
+ * @param voters the voter set of the new epoch
+ */
 function installAt(
   deciding: Deciding,
   responses: readonly PrepareResponse[],
@@ -307,7 +339,7 @@ function installAt(
   else reportObstacle(state, versionObstacle(versions, responses))
 }
 
-/** Returns the end of the chosen log. If the PROMISEs do not decide it, reports why, and returns `null`. */
+/** Returns the end of the chosen log. If the PROMISEs allow no safe choice, reports why and returns `null`. */
 function chosenBase(state: State, { set, voters, all }: Attendance): Position | null {
   const choice = chooseLog(set, voters, all)
   const { choice: reason } = choice
@@ -348,7 +380,10 @@ function sendInstall(
   send(state, message)
 }
 
-/** Returns the group id of the new epoch. A forced round replaces the generations of its participants (R5.50). */
+/**
+ * Returns the group id of the new epoch. A forced round starts a new generation, which replaces the generations of all
+ * its participants (R5.50).
+ */
 function groupAfter(
   state: State,
   { ballot, force, promises }: RoundState,
@@ -357,7 +392,8 @@ function groupAfter(
 ): GroupId {
   const continued = group ?? firstGeneration(state.random.token())
   if (force === null) return continued
-  // In `responses`, members that count as blank no longer name their own generation.
+  // Read the generations from the original PROMISEs, because `responses` has been rewritten to show members of an
+  // abandoned generation as blank members of the latest one.
   const named = responses.flatMap(({ from }) => promises.get(memberKey(from))?.promise.group ?? [])
   const parents = named.filter(({ random }) => random === continued.random)
   return forcedGeneration(continued.random, ballot, [continued, ...parents])

@@ -1,4 +1,9 @@
-// Accepts or rejects an INSTALL (docs/protocol, "Installing").
+// Handles INSTALL, the message with which a coordinator (coordinator.ts) concludes a round and starts an epoch. It
+// lists the participants and names the base, the last entry of the chosen log. A replica accepts it if it promised that
+// ballot, is listed, and has received the PROMISE of every participant; otherwise it normally sends REFUSE to ask for
+// another round. If its log contains the base, the replica truncates whatever follows and adopts the epoch immediately
+// (../epoch.ts), and if not, it catches up first (../joiner.ts). The remaining code handles the rare INSTALL that comes
+// from another group or from a forced recovery. See "Installing" in docs/protocol.
 
 import { type Ballot, compareBallots, describeBallot, sameBallot } from '../../model/ballot.ts'
 import type { Participant } from '../../model/entry.ts'
@@ -21,12 +26,14 @@ import { resetTakeover } from './takeover.ts'
 export function onInstall(state: State, _: Process, install: Install): void {
   state.highestBallotNumber = Math.max(state.highestBallotNumber, install.ballot.number)
   if (isOfLaterGeneration(state, install)) {
-    // Nothing is archived yet, because perhaps nobody adopts this epoch (R5.31).
+    // An operator forced a generation that replaces this replica's. The replica keeps its state until data of the new
+    // generation arrives, because it is possible that nobody ever adopts this epoch (R5.31).
     if (mayAccept(state, install)) accept(state, install)
     return
   }
   if (areSiblings(state.group, install.group)) {
-    // The coordinator may have missed all other messages of this side (F2).
+    // Tell the coordinator that a sibling generation is present. It may not know yet, because messages can be missed
+    // when rings merge (F2).
     refuse(state, install.ballot, 'stranger')
     return
   }
@@ -35,21 +42,25 @@ export function onInstall(state: State, _: Process, install: Install): void {
     meetStranger(state, install)
     return
   }
-  // A REFUSE from a stranger may have silenced this replica. This INSTALL is not a stranger's, so the replica may send
-  // PREPARE and REFUSE again, even if it is not listed (R5.6).
+  // This replica may have stopped sending PREPARE and REFUSE after a stranger rejected its round. This INSTALL comes
+  // from a group that it can join, so it may send them again and, if it is not listed, ask to be included (R5.6).
   if (state.uncounted === 'beside-strangers') state.uncounted = null
   if (state.view === null || !mayAccept(state, install)) return
   if (contradictsCommit(state, install)) return
   accept(state, install)
 }
 
-/** Whether this replica has no group yet, and took part in the INSTALL's round. It then accepts any voters (R5.28). */
+/**
+ * Whether this replica has no group yet and took part in the INSTALL's round, in which case it accepts the INSTALL even
+ * if the voters differ from its configuration (R5.28).
+ */
 function isFirstGroup(state: State, install: Install): boolean {
   return state.group === null && isListed(state, install) && promisedHere(state, install)
 }
 
 /**
- * True if this replica's voters have started another group, and its own group may never have started (R5.26, R5.27).
+ * Whether this replica should abandon its group for the INSTALL's. It does so if its own voters have started that other
+ * group, and there is no evidence that its own group ever got past bootstrap (R5.26, R5.27).
  */
 function isNewGroupOfOurVoters(state: State, install: Install): boolean {
   if (state.group === null || !isStranger(state, install) || !mayNeverHaveStarted(state)) return false
@@ -65,13 +76,16 @@ function hasOurQuorum({ voters }: State, participants: readonly Participant[]): 
 const hasBase = ({ log, commit }: State, { base, chain }: Install): boolean =>
   log.chainAt(base) === chain && commit <= base
 
-/** Stops this replica if a majority of its voters has started another group (R5.27). */
+/**
+ * Handles an INSTALL from another group. It is ignored unless a majority of this replica's own voters takes part, in
+ * which case the replica stops, because that group will never accept it (R5.27).
+ */
 function meetStranger(state: State, { group, participants }: Install): void {
   if (state.group === null) return
   const isPresent = (participant: Participant): boolean =>
     !sameMember(participant, state.self) &&
     state.view?.members.some((member) => sameMember(member, participant)) === true
-  // An INSTALL of another group is forged if it lists this replica, or a process that is not in the view (R5.27).
+  // Ignore the INSTALL as forged if it lists this replica, or a process that is not in the view (R5.27).
   if (!participants.every(isPresent)) return
   const others = participants.filter(
     (each) => !state.epoch.participants.some((own) => sameProcess(own, each)),
@@ -81,7 +95,11 @@ function meetStranger(state: State, { group, participants }: Install): void {
   stop(state, 'other-group', text)
 }
 
-/** Whether this replica accepts the INSTALL (R5.12). If not, rejects it as R5.13 and R5.14 say. */
+/**
+ * Whether this replica accepts the INSTALL (R5.12). If not, it sends REFUSE where another round is needed (R5.13,
+ * R5.14). Having received every participant's PROMISE matters because a member can miss a sender's first messages when
+ * rings merge, but misses none after the first one that it receives (F2).
+ */
 function mayAccept(state: State, install: Install): boolean {
   const { ballot, participants } = install
   if (!promisedHere(state, install)) {
@@ -95,7 +113,8 @@ function mayAccept(state: State, install: Install): boolean {
   if (!isListed(state, install)) {
     if (!checkVersions(state, install.versions)) return false
     reserveIfLate(state)
-    // No REFUSE is needed while the PROMISE waits for the disk. That PROMISE will cause the next round (R5.14).
+    // If this replica's PROMISE is still waiting for the disk, no REFUSE is needed, because the late PROMISE will
+    // itself cause another round (R5.14).
     if (promise.pending !== null) resetTakeover(state)
     else refuseInstall(state, ballot, 'unlisted')
     return false
@@ -106,7 +125,7 @@ function mayAccept(state: State, install: Install): boolean {
   return false
 }
 
-/** Rejects an INSTALL, and gives its coordinator the full time for another round (R5.5). */
+/** Rejects an INSTALL, and restarts the takeover timer to give the coordinator time for another round (R5.5). */
 function refuseInstall(state: State, ballot: Ballot, reason: RefuseReason): void {
   resetTakeover(state)
   refuse(state, ballot, reason)
@@ -118,7 +137,10 @@ const isListed = ({ self }: State, { participants }: Install): boolean =>
 const promisedHere = ({ promise }: State, { ballot }: Install): boolean =>
   promise !== null && sameBallot(promise.ballot, ballot)
 
-/** Stops this replica if the chosen log lacks entries that are committed here (R5.17). */
+/**
+ * Whether the chosen log lacks entries that this replica has committed. If so, the replica stops rather than let them
+ * be overwritten (R5.17).
+ */
 function contradictsCommit(state: State, { base, chain, ballot }: Install): boolean {
   const { commit, log } = state
   const differs = base === commit && log.chainAt(commit) !== chain

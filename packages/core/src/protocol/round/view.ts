@@ -1,4 +1,8 @@
-// Views, and the end of an epoch (docs/protocol, "Leaving an epoch").
+// Reacts to membership changes. The transport reports a new view whenever a process joins or leaves the group, or
+// Corosync forms a new ring (ports/view-merger.ts). Members may have received different messages just before the
+// change, so each replica leaves its epoch: it stops appending and acking, and records which of its acks the others may
+// have counted. The member that ranks first then starts a round to agree on one log again (coordinator.ts). This file
+// also handles quorum notifications and the loss of the local daemon. See "Leaving an epoch" in docs/protocol.
 
 import { noBallot } from '../../model/ballot.ts'
 import { type Departed, sameMember, sameRing } from '../../model/identity.ts'
@@ -10,7 +14,7 @@ import { refuse } from './refuse.ts'
 import { rememberSiblings } from './siblings.ts'
 import { rankOf, resetTakeover } from './takeover.ts'
 
-/** Starts a view, which ends the epoch and every round of the previous view (R5.1). */
+/** Enters a new view, which ends the current epoch and any round that was still in progress (R5.1). */
 export function onView(state: State, { members, left, ring, nodeids }: InputOf<'view'>): void {
   leaveEpoch(state, 'delivered-here')
   endView(state)
@@ -20,7 +24,7 @@ export function onView(state: State, { members, left, ring, nodeids }: InputOf<'
   resetTakeover(state)
 }
 
-/** Notes why participants of the last epoch have left (R4.9). */
+/** Records why participants of the last epoch left, for the next INSTALL that this replica may send (R4.9). */
 function noteDeparted({ epoch, departed }: State, left: readonly Departed[]): void {
   for (const { reason, ...member } of left) {
     const participant = epoch.participants.find((each) => sameMember(each, member))
@@ -34,19 +38,27 @@ export function onUp(state: State, { self }: InputOf<'up'>): void {
   state.self = { ...self, incarnation: state.self.incarnation }
 }
 
-/** The local daemon has died. Others may already have counted all acks that this replica has sent (R7.7). */
+/**
+ * Handles the death of the local Corosync daemon. This replica cannot tell which of its acks were delivered, so it
+ * assumes that the others counted all of them (R7.7).
+ */
 export function onDown(state: State): void {
   leaveEpoch(state, 'sent')
   endView(state)
-  // Forget why members left. Until the daemon is back, they may return, and leave again for another reason (R4.9).
+  // The recorded reasons may become stale: while the daemon is down, a member can return and leave again for a
+  // different reason (R4.9).
   state.departed.clear()
-  // The node may now be reported as fenced, so this process is no longer a witness (R5.21).
+  // Without Corosync, this process could miss that its node was reported as fenced, so it can no longer act as a
+  // witness that nobody else continued the group (R5.21).
   state.sawCommit = noBallot
   state.view = null
   state.takeoverMs = null
 }
 
-/** Notes a quorum notification. With policy `votequorum`, a change requires a new round (R5.22). */
+/**
+ * Records a quorum notification. Under the `votequorum` policy, the coordinator relies on the notification in each
+ * PROMISE, so a change after this replica has promised requires a new round (R5.22).
+ */
 export function onQuorum(state: State, { quorate, ring }: InputOf<'quorum'>): void {
   state.quorum = { quorate, ring }
   if (state.voters.policy !== 'votequorum' || state.promise === null) return
@@ -77,10 +89,11 @@ function endView(state: State): void {
 }
 
 /**
- * Leaves the epoch, if this replica is in one (R5.1). Notes up to which index others may have counted its acks (R7.5).
+ * Leaves the current epoch, if any (R5.1), and records the highest index at which others may have counted an ack from
+ * this replica. The next round needs that bound to work out which entries may be committed (R7.5).
  *
- * @param countedAcks the acks of this replica that others may have counted: only those that were delivered back to it,
- * or all that it has sent
+ * @param countedAcks which of this replica's acks the others may have counted: `'delivered-here'` for only those that
+ * were delivered back to it, or `'sent'` for all of them
  */
 export function leaveEpoch(state: State, countedAcks: 'delivered-here' | 'sent'): void {
   resetTakeover(state)

@@ -1,4 +1,8 @@
-// Applies committed log entries to the machine's state. After a restart, `replay` applies the stored ones.
+// Applies committed log entries to the replicated state. For each run of entries that the engine commits, loop.ts
+// creates an `Applier`, which passes them to `ReplicatedState` one by one and collects what the replica needs
+// afterwards: the outcomes of its own commands for the waiting callers, the digests that replicas compare to detect
+// divergence, and a progress report for the engine. After a restart, `replay` uses the same class to rebuild the state
+// from the stored log. The reducers themselves are called in machine/run/application-state.ts.
 
 import { channel } from 'node:diagnostics_channel'
 import { setImmediate as turn } from 'node:timers/promises'
@@ -17,17 +21,17 @@ import type { IncomingSnapshot } from './snapshots.ts'
 
 export class Applier {
   outcomes: CommandOutcome[] = []
-  /** For each outcome, the time that its reducer took; `undefined` if it has not run. */
+  /** For each outcome, how long its reducer took; `undefined` if it did not run. */
   costsMs: (number | undefined)[] = []
   /** Digests of the state at the entries where replicas compare them. */
   digests: InputOf<'digest'>[] = []
   readonly #replicated: ReplicatedState
   readonly #own: Incarnation
   #completed: number[] = []
-  /** Lowest number of a command that was passed over, and so must be sent again (R10.5); 0 if there is none. */
+  /** Lowest command number that was passed over and must therefore be resent (R10.5); 0 if there is none. */
   #firstPassedOver = 0
 
-  /** @param own the replica whose commands need outcomes */
+  /** @param own this replica's incarnation. Outcomes are collected only for its commands */
   constructor(replicated: ReplicatedState, own: Incarnation) {
     this.#replicated = replicated
     this.#own = own
@@ -36,7 +40,8 @@ export class Applier {
   *apply(index: Index, body: EntryBody, pacer: Pacer): Steps<Applied> {
     const beforeMs = this.#replicated.timeMs
     const applied = yield* this.#replicated.applyInSteps(index, body, this.#own, pacer)
-    // If an entry starts with commands that were already applied (R10.5), the costs go to their neighbors. That is rare.
+    // Costs are matched to outcomes by position. In the rare case that an entry starts with commands that were already
+    // applied (R10.5), the positions shift and the costs are attributed to neighboring commands.
     for (const [place, outcome] of applied.outcomes.entries()) this.#note(outcome, pacer.commandsMs[place])
     if (isDigestIndex(index, body, beforeMs, this.#replicated.timeMs)) {
       this.digests.push({ type: 'digest', index, digest: this.#replicated.digest() })
@@ -45,7 +50,10 @@ export class Applier {
     return applied
   }
 
-  /** Replaces the state by a snapshot, which also has the responses to open commands of this process (R8.7). */
+  /**
+   * Replaces the state with a snapshot. Commands that this process is still waiting for may have been applied before
+   * the snapshot was taken, so their outcomes are collected from it (R8.7).
+   */
   restore(snapshot: IncomingSnapshot): void {
     this.#replicated.restoreFrom(snapshot.decoder)
     for (const outcome of this.#replicated.storedOutcomes(this.#own)) this.#note(outcome)
@@ -67,7 +75,7 @@ export class Applier {
     }
   }
 
-  /** Forgets what was reported. */
+  /** Discards the results collected so far, so that they are not reported again after a pause. */
   clear(): void {
     this.outcomes = []
     this.costsMs = []
@@ -87,7 +95,7 @@ export class Applier {
   }
 }
 
-/** A message of the diagnostics channel `quorate:replay`. It comes once a second while a replay makes progress. */
+/** Published on the diagnostics channel `quorate:replay` once a second, as long as a replay is making progress. */
 export interface ReplayProgress {
   /** The last entry that was applied. */
   readonly index: Index
@@ -99,8 +107,9 @@ const replayChannel = channel('quorate:replay')
 const progressEveryMs = 1000
 
 /**
- * Applies stored entries to `state`, up to the last one that is known to be committed. `state` must be new. Call this
- * before the replica joins, because a busy member would delay the others.
+ * Restores the stored snapshot, if any, into `replicated`, which must be new, and applies the stored entries up to the
+ * last one that is known to be committed. Call this before the replica joins its group, because a member that is busy
+ * replaying would delay the others.
  *
  * @throws {QuorateError} the storage belongs to another machine or version, or the machine fails
  * @throws the signal's reason

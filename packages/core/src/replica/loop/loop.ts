@@ -1,7 +1,9 @@
-// The event loop around the protocol engine. It turns events into inputs of the engine, and carries out the engine's
-// outputs in order. The loop is synchronous and does not own a clock, so it also runs in the simulator.
-//
-// After a slice of the machine's work, the loop pauses: outputs and inputs wait until its owner resumes it (R7.8).
+// The event loop that drives the protocol engine (protocol/engine.ts), which does no I/O itself. The loop turns
+// transport events, timers and completed disk writes into inputs, feeds them to the engine one at a time, and carries
+// out the resulting outputs in order: it sends messages, writes to storage and applies committed entries (apply.ts).
+// When the state machine has used up its time slice, the loop pauses so that the rest of the process can run, and all
+// inputs and outputs wait until its owner (../runtime.ts) resumes it (R7.8). Because the loop is synchronous and gets
+// its clock from outside, the same code also runs in the simulator. Start reading at `#run` and `#outputs`.
 
 import type { ResetSetting } from '../../machine/define/settings/schema.ts'
 import { isReadable } from '../../machine/run/commands.ts'
@@ -52,26 +54,32 @@ export interface LoopPorts {
    */
   wake(isUrgent: boolean): void
   /**
-   * Asks the owner to call `resume` after a turn of the event loop, and to hold the transport's events while `isPaused`.
-   * Needed if the clock has a stopwatch.
+   * Asks the owner to call `resume` after one turn of the event loop, and to hold back transport events while
+   * `isPaused` is true. Required if the clock has a stopwatch, because only then can the loop pause.
    */
   paused?(): void
 }
 
-/** A migration or its trial, or the restoring of a donor's snapshot, which builds the indexes of all tables. */
+/**
+ * Work that cannot pause: a migration or its trial run, or restoring a donor's snapshot, which builds the indexes of
+ * all tables.
+ */
 export type BlockingWork = 'migration' | 'restore'
 
-/** Receives what the loop reports. The methods may add inputs to the loop, which processes them afterwards. */
+/** Callbacks to the owner of the loop. Inputs that a callback adds are processed after it returns. */
 export interface LoopListener {
-  /** These requests were sent. Later calls identify them by consecutive numbers, which start with `first`. */
+  /**
+   * These requests were sent and given consecutive numbers, starting at `first`, by which later callbacks identify
+   * them.
+   */
   numbered(first: number, requests: readonly number[]): void
-  /** @param costsMs for each outcome, the time that its reducer took here; `undefined` if it has not run */
+  /** @param costsMs for each outcome, how long its reducer took on this replica; `undefined` if it did not run */
   outcomes(outcomes: readonly CommandOutcome[], costsMs: readonly (number | undefined)[]): void
-  /** The group has ended the session of these commands. Whether they were applied is unknown. */
+  /** The group closed the session that these commands belong to, so it is unknown whether they were applied. */
   expired(numbers: readonly number[]): void
   /** These reads can now be served from the current state. */
   readable(reads: readonly number[]): void
-  /** Stored entries up to `index` were applied. Their events were emitted before the restart. */
+  /** The stored entries up to `index` were replayed. Their events were already emitted before the restart. */
   replayed(index: Index): void
   emitted(index: Index, events: readonly unknown[]): void
   /** A function of the machine threw an error at this entry. Its changes were undone. */
@@ -79,14 +87,14 @@ export interface LoopListener {
   settingsReset?(settings: readonly ResetSetting[]): void
   slow?(index: Index, call: SlowCall): void
   applied(index: Index): void
-  /** Work follows that takes as long as the state is large, and cannot be interrupted. */
+  /** Called before work that cannot be interrupted and whose duration grows with the size of the state. */
   busy(work: BlockingWork): void
   notice(notice: Notice): void
   /** The loop has stopped: the protocol or the machine cannot continue, or the disk has failed. */
   stopped(reason: StopOutput['reason'] | 'machine' | 'storage', cause: Error): void
 }
 
-/** Whether the machine can read the commands in a message. The protocol does not look into them. */
+/** Returns whether the machine can read the commands in a message, which the protocol itself treats as opaque. */
 function isApplicable(message: Message): boolean {
   const isFine = (body: EntryBody): boolean => body.type !== 'commands' || isReadable(body)
   if (message.type === 'propose') return isFine(message.body)
@@ -95,11 +103,11 @@ function isApplicable(message: Message): boolean {
 
 export type LoopEngineOptions = Omit<EngineOptions, 'stored' | 'wallOffsetMs'>
 
-/** An output `apply` that is being carried out. */
+/** An `apply` output that is in progress. */
 interface Applying {
   readonly applier: Applier
   readonly steps: Steps<void>
-  /** The outputs that wait for it. */
+  /** Later outputs, which are held back until all of its entries are applied. */
   readonly outputs: Output[]
 }
 
@@ -107,9 +115,9 @@ type Handlers<Union extends { readonly type: string }> = {
   readonly [Type in Union['type']]: (each: Extract<Union, { type: Type }>) => void
 }
 
-/** Interval at which the loop reads the wall clock (R11.4), and takes the digest of a changed state (R13.1, R13.6). */
+/** How often the loop reads the wall clock (R11.4) and computes the digest of a changed state (R13.1, R13.6). */
 const everySecondMs = 1000
-/** Maximum share of the time that these digests may take. */
+/** Maximum fraction of the elapsed time that may be spent on these periodic digests. */
 const digestShareMax = 0.05
 
 export class Loop {
@@ -172,20 +180,20 @@ export class Loop {
   compaction: Compaction | null
   /** See `Replica.commitMs`. */
   commitMs = 0
-  /** The entry that is timed for `commitMs`, and when it was appended. */
+  /** The entry that is currently being timed for `commitMs`, and when it was appended. */
   #measured: { readonly index: Index; readonly sinceMs: number } | null = null
-  /** The end of the log after the last input. Only a later entry has just arrived. */
+  /** Last index of the log at the previous `#measureCommit`. Only entries after it are new enough to be timed. */
   #lastSeen: Index = 0
-  /** Result of applying the stored log; `null` once it was reported. */
+  /** Result of replaying the stored log; `null` once it has been reported. */
   #replayed: Replayed | null
-  /** Reported at the first view, when the application has added its listeners. */
+  /** A migration failure from startup, held until the first view so that the application can add its listeners. */
   #migrationFailure: MachineFailure | null
   #storage: LoopStorage | null
   /** The snapshot that this replica sends to joiners. */
   readonly #outgoing = new OutgoingSnapshot()
   /** The snapshot that this replica receives from a donor. */
   #incoming: IncomingSnapshot | null = null
-  /** True while an input is processed. New inputs wait until it is done. */
+  /** True while inputs are being processed. New inputs are queued in the meantime. */
   #busy = false
   #paused: Applying | null = null
   /** True if inputs were processed since the last `flush`. */
@@ -194,12 +202,12 @@ export class Loop {
   #timer: CancelTimer | undefined
   #timerMs = Number.POSITIVE_INFINITY
   #everySecondTimer: CancelTimer | undefined
-  /** Index of the last digest that this loop has saved. */
+  /** Log index of the last digest that this loop saved. */
   #savedIndex: Index = 0
   #nextDigestMs = 0
-  /** Index of the state when its digest was last considered. */
+  /** The applied index at the previous `#compareIfIdle`. If it has not moved since, the replica is idle. */
   #earlierIndex: Index = 0
-  /** The time for the next input; `null` if the clock must be read again. */
+  /** Cached time that is passed to the engine with the next input; `null` if the clock must be read again. */
   #nowMs: number | null = null
 
   /**
@@ -236,23 +244,24 @@ export class Loop {
     return this.#paused !== null
   }
 
-  /** Works for another slice, if the loop has paused. */
+  /** If the loop is paused, continues applying entries for another time slice. */
   resume(): void {
     const paused = this.#paused
     if (paused === null) return
     this.#pacer.startSlice()
     this.#continue(paused)
     if (this.#paused !== null) return
-    // Callers have been told that the requests which they withdrew meanwhile will never be sent. So sending comes last.
+    // Callers who withdrew a request during the pause were told that it will never be sent. The `time` and `flush`
+    // inputs could still send it, so they move to the end of the queue, behind the withdrawals.
     this.#inputs = this.#inputs.filter(({ type }) => type !== 'time' && type !== 'flush')
     this.#inputs.push({ type: 'time' }, { type: 'flush' })
     this.#run(paused.outputs)
   }
 
-  /** Starts the engine and reports what was replayed from the storage. To be called once, before any other method. */
+  /** Starts the engine and reports what was replayed from storage. Call it once, before any other method. */
   start(self: Member): void {
     this.#run(this.engine.start())
-    // The engine also needs this report for the cluster time, even if no entry was replayed after the snapshot.
+    // Report even if no entry followed the snapshot, because the engine also learns the cluster time from this report.
     if (this.replicated.index > 0) this.#reportReplayed(this.#replayed)
     this.#replayed = null
     this.input({ type: 'up', self })
@@ -264,14 +273,14 @@ export class Loop {
     handle(event)
   }
 
-  /** Processes an input immediately. If another input is being processed, this one follows it. */
+  /** Processes an input immediately, or queues it if the loop is busy with another input or paused. */
   input(input: Input): void {
     if (this.#stopped) return
     this.#inputs.push(input)
     if (!this.#busy) this.#run([])
   }
 
-  /** Processes an input at the next `flush` at the latest. It costs less to process several inputs together. */
+  /** Queues an input until the next `flush` at the latest, because processing several inputs together is cheaper. */
   enqueue(input: Input): void {
     if (this.#stopped) return
     this.#inputs.push(input)
@@ -283,7 +292,7 @@ export class Loop {
     this.input({ type: 'flush' })
   }
 
-  /** Stores `commit` and the digest of the state, unless no entry was applied since the last time (R13.6). */
+  /** Stores `commit` and the state's digest, if any entry was applied since the last call (R13.6). */
   save(): void {
     const { index } = this.replicated
     if (this.#stopped || this.#storage === null || index === this.#savedIndex) return
@@ -325,7 +334,7 @@ export class Loop {
   #run(first: readonly Output[]): void {
     if (this.#stopped || this.isPaused) return
     this.#busy = true
-    // The clock is read once for all inputs. Reading it costs as much as a small input.
+    // Read the clock only once for all queued inputs, because a read costs as much as processing a small input.
     this.#nowMs = null
     try {
       this.#perform(first)
@@ -346,7 +355,10 @@ export class Loop {
     if (this.#unflushed && !this.#stopped) this.#ports.wake(true)
   }
 
-  /** Follows one entry at a time. An entry that waits for a round says nothing about the speed of an epoch. */
+  /**
+   * Updates `commitMs` by timing one entry at a time. The measurement is discarded if a round interrupts it, because
+   * the wait for a round says nothing about the latency of normal operation.
+   */
   #measureCommit(): void {
     const { active, log, nowMs } = this.engine.state
     const { index } = this.replicated
@@ -379,7 +391,7 @@ export class Loop {
     this.#store({ record, truncate, append, ...snapshotWrite, ...(forget !== null && { forget }) }, token)
   }
 
-  /** Writes to the storage. Without storage, every write counts as stored immediately. */
+  /** Writes to storage and tells the engine when the write is done. Without storage, it counts as done immediately. */
   #store(write: StorageWrite, token: number): void {
     const stored: Input = { type: 'stored', token }
     if (this.#storage === null) this.#inputs.push(stored)
@@ -424,7 +436,7 @@ export class Loop {
     }
   }
 
-  /** Applies entries up to the next pause, and reports those that are complete. */
+  /** Applies entries until they are all done or the machine must pause, and reports the ones that were completed. */
   #continue(applying: Applying): void {
     const before = this.replicated.index
     let isDone: boolean
@@ -453,13 +465,13 @@ export class Loop {
     this.#beginBlocking('migration')
     const { index } = this.replicated
     const { version, failure } = this.replicated.tryMigration(target)
-    // The result comes first, so that the next PROMISE has it.
+    // The result goes to the front of the queue, so that the next PROMISE includes it.
     this.#inputs.unshift({ type: 'trial', index, version, hasFailed: failure !== null })
     if (failure !== null) this.#listener.machineFailed(index, failure)
   }
 
   #beginBlocking(work: BlockingWork): void {
-    // With the old time, timeouts that start after the work would expire immediately.
+    // Drop the cached time, which will be so stale after this work that new timeouts would expire immediately.
     this.#nowMs = null
     this.#listener.busy(work)
   }
@@ -473,8 +485,8 @@ export class Loop {
   }
 
   /**
-   * Starts to store a snapshot of the state if one is due. This must not happen while an input is processed: the new
-   * chunks could overwrite a donor's snapshot that is complete, but not yet in use.
+   * Starts writing a snapshot of the state if one is due. It must not be called while an input is being processed,
+   * because the new chunks could overwrite a donor's snapshot that has fully arrived but is not yet in use.
    */
   #compact(): void {
     const { limits, timeouts, nowMs, log } = this.engine.state
@@ -555,7 +567,7 @@ export class Loop {
     if (this.#stopped) return
     const run = (): void => {
       this.#pacer.startSlice()
-      // The system does not report when somebody sets the wall clock.
+      // Poll the wall clock, because we get no notification when somebody sets it.
       this.input({ type: 'wall', offsetMs: this.#wallOffsetMs() })
       this.#digestIfCheap()
       this.#repeatEverySecond()
@@ -563,7 +575,10 @@ export class Loop {
     this.#everySecondTimer = this.#ports.clock.setTimer(everySecondMs, run, false)
   }
 
-  /** A digest takes long if a large collection outside of a table has changed, or contains dates or byte arrays. */
+  /**
+   * Saves and compares the state's digest, unless that would exceed `digestShareMax`. A digest can be slow if a large
+   * collection outside a table has changed, or contains dates or byte arrays.
+   */
   #digestIfCheap(): void {
     const { clock } = this.#ports
     const startMs = clock.monotonicMs()
@@ -573,7 +588,10 @@ export class Loop {
     this.#nextDigestMs = startMs + (clock.monotonicMs() - startMs) / digestShareMax
   }
 
-  /** All replicas of an idle group rest at the same index, so they need no entry to agree on one (R13.1). */
+  /**
+   * Gives the engine a digest to compare once the state has stopped changing. All replicas of an idle group stop at the
+   * same index, so they need no log entry to agree on where to compare (R13.1).
+   */
   #compareIfIdle(): void {
     const { index } = this.replicated
     if (index === this.#earlierIndex && !this.isPaused && owesDigest(this.engine.state, index))
