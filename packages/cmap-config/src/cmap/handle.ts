@@ -2,8 +2,8 @@
 // `CmapSession` (session.ts), which is behind the reconnecting `Cmap`. The first half of this file opens a connection
 // to CMAP, Corosync's key-value configuration map, and reads from it without blocking the event loop. The second half
 // receives change notifications: when a tracked key changes, libcmap calls `onNotify`, which copies the key and its old
-// and new values out of native memory and calls the handler of that tracking. For a `Cmap`, the change then goes to
-// tracked.ts, which collects the changes of a reload into one update.
+// and new values out of native memory and calls the handler that was registered to track the key. For a `Cmap`, the
+// change then goes to tracked.ts, which collects the changes of a reload into one update.
 
 import {
   type Argument,

@@ -1,8 +1,8 @@
 // Turns libcmap's per-key notifications (handle.ts) into the updates that `Cmap.track` reports. Ordinarily each change
 // is reported as soon as it arrives. A reload of corosync.conf, however, changes many keys one by one, so `Reloads`
-// detects when a reload is running, and `Tracked` holds back its changes and reports them as a single update at the
-// end. Likewise, after the daemon restarts, `Tracked` reads the keys again and reports all differences together. The
-// comparison of old and new values is in ../changes.ts, and cmap.ts handles the reconnecting.
+// detects when a reload is running, and `Tracked` holds back the reload's changes and reports them as a single update
+// at the end. Likewise, after the daemon restarts, `Tracked` reads the keys again and reports all differences together.
+// The comparison of old and new values is in ../changes.ts, and cmap.ts handles the reconnecting.
 
 import { callHandler } from '@quorate/corosync-ffi'
 import { covers, KnownEntries } from '../changes.ts'

@@ -8,11 +8,12 @@
 // This has three consequences:
 //
 // - When a command is rejected or fails, the whole draft is discarded, and the commands before it run again on a new
-//   one. Tables are not drafts, so a journal undoes their changes instead.
+//   one. The state's tables are not covered by the draft, so their changes are recorded in a journal and rolled back.
 // - Once a command has put an object into the draft, the next command gets a new draft. Otherwise immer would let that
 //   command modify the object itself rather than a copy, and the change would show up wherever else the state or the
 //   application refers to the object.
-// - A draft stays open across a pause, so that where a replica pauses has no effect on which commands share a draft.
+// - A draft stays open when the replica pauses at the end of its time slice, so that the timing of these pauses has no
+//   effect on which commands share a draft.
 
 import { freeze, isDraftable } from 'immer'
 import { QuorateError, Rejection } from '../../errors.ts'

@@ -2,8 +2,8 @@
 // must keep every entry that may have been committed. As in Raft, only logs of the highest epoch are candidates, and
 // usually they differ only in length, so the longest one wins. Unlike in Raft, two logs of the same epoch can also
 // conflict, because Corosync may deliver different messages on the two sides of a partition. `chooseLog` then counts
-// the voters that can have acked each conflicting entry and follows the one that may be committed, or makes no choice
-// if it cannot tell. Logs are compared by their chains, the running hashes of all entries up to an index.
+// how many voters could have acked each conflicting entry, and picks the entry that may have been committed, or makes
+// no choice if it cannot tell. Logs are compared by their chains, the running hashes of all entries up to an index.
 // docs/safety.md works through an example, and "Choosing the log" in docs/protocol has the rules.
 
 import { compareBallots, sameBallot } from '../../model/ballot.ts'

@@ -1,9 +1,10 @@
 // Handles INSTALL, the message with which a coordinator (coordinator.ts) concludes a round and starts an epoch. It
-// lists the participants and names the base, the last entry of the chosen log. A replica accepts it if it promised that
-// ballot, is listed, and has received the PROMISE of every participant; otherwise it normally sends REFUSE to ask for
-// another round. If its log contains the base, the replica truncates whatever follows and adopts the epoch immediately
-// (../epoch.ts), and if not, it catches up first (../joiner.ts). The remaining code handles the rare INSTALL that comes
-// from another group or from a forced recovery. See "Installing" in docs/protocol.
+// lists the participants and names the base, the last entry of the chosen log. A replica accepts it if it sent a
+// PROMISE for that round's ballot, is listed as a participant, and has received the PROMISE of every participant;
+// otherwise it normally sends REFUSE to ask for another round. If its log contains the base, the replica truncates
+// whatever follows and adopts the epoch immediately (../epoch.ts), and if not, it catches up first (../joiner.ts). The
+// remaining code handles the rare INSTALL that comes from another group or from a forced recovery. See "Installing" in
+// docs/protocol.
 
 import { type Ballot, compareBallots, describeBallot, sameBallot } from '../../model/ballot.ts'
 import type { Participant } from '../../model/entry.ts'

@@ -1,8 +1,9 @@
 // Reacts to membership changes. The transport reports a new view whenever a process joins or leaves the group, or
 // Corosync forms a new ring (ports/view-merger.ts). Members may have received different messages just before the
 // change, so each replica leaves its epoch: it stops appending and acking, and records which of its acks the others may
-// have counted. The member that ranks first then starts a round to agree on one log again (coordinator.ts). This file
-// also handles quorum notifications and the loss of the local daemon. See "Leaving an epoch" in docs/protocol.
+// have counted. The first member in rank order, normally the voter with the lowest node id, then starts a round to
+// agree on one log again (coordinator.ts). This file also handles quorum notifications and the loss of the local
+// daemon. See "Leaving an epoch" in docs/protocol.
 
 import { noBallot } from '../../model/ballot.ts'
 import { type Departed, sameMember, sameRing } from '../../model/identity.ts'
