@@ -346,12 +346,12 @@ test('if the nodes refuse a search, the page shows why', async (context) => {
   await page.locator('.problem').waitFor()
 })
 
-test('the list of sessions shows how many locks each session has', async (context) => {
+test('the list of sessions shows how many requests each session has', async (context) => {
   const session = await hold(context, 'counted', 'x', 'y')
   const page = await context.show('sessions')
   const row = page.getByRole('option', { name: session })
-  is(await row.locator('.sessions-row > :nth-child(3)').textContent(), '2')
-  is(await page.locator('.head .sessions-row > :nth-child(3)').textContent(), 'Locks')
+  is(await row.locator('.sessions-row > :nth-child(3)').textContent(), '1')
+  is(await page.locator('.head .sessions-row > :nth-child(3)').textContent(), 'Requests')
   await row.click()
   await page.getByRole('heading', { name: 'Requests for locks 1' }).waitFor()
 })

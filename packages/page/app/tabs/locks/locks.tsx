@@ -251,7 +251,7 @@ function SessionList({ prefix, news }: ListProps): JSX.Element {
       query={({ locks }) => locks.query.sessions}
       input={{ prefix }}
       news={news}
-      columns={['Session', 'Application', 'Locks', 'Expires']}
+      columns={['Session', 'Application', 'Requests', 'Expires']}
       empty={
         prefix === '' ? (
           <Empty title="There are no sessions" command="quorate lock run backup -- sleep 60">
