@@ -33,7 +33,9 @@ function describeRest(files: readonly string[]): string {
 function openCheckpoint(): Checkpoint | null {
   const checkpoint = Checkpoint.open(root)
   if (checkpoint === null)
-    console.log('This run cannot be resumed, because the files differ from the last commit, or there is no git repository.')
+    console.log(
+      'This run cannot be resumed, because the files differ from the last commit, or there is no git repository.',
+    )
   return checkpoint
 }
 

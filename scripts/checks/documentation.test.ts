@@ -85,7 +85,10 @@ test('each rule of docs/calls.md that the code cites exists', () => {
 const protocolRules = pages
   .filter(({ path }) => dirname(path) === 'docs/protocol')
   .flatMap(({ path, text }) =>
-    [...text.matchAll(/^(?:[-|] )?\*\*(R\d+\.\d+)[ *]/gm)].map(([, rule]) => ({ rule, page: basename(path) })),
+    [...text.matchAll(/^(?:[-|] )?\*\*(R\d+\.\d+)[ *]/gm)].map(([, rule]) => ({
+      rule,
+      page: basename(path),
+    })),
   )
 
 test('each rule of the protocol that a page or the code cites exists exactly once', () => {
@@ -102,7 +105,9 @@ test("the protocol's first page lists each rule with the page that has it", () =
     Array.from({ length: Number(to) - Number(from) + 1 }, (_, at) => `${section}${Number(from) + at}`).join()
   const rows = read('docs/protocol/README.md').matchAll(/^\| \[.+\]\((\w+\.md)\) \|.+\|(.*)\|$/gm)
   const listed = [...rows].flatMap(([, page, rules = '']) =>
-    (rules.replace(/(R\d+\.)(\d+) to \1(\d+)/g, expand).match(/R[\d.]+/g) ?? []).map((rule) => `${page} ${rule}`),
+    (rules.replace(/(R\d+\.)(\d+) to \1(\d+)/g, expand).match(/R[\d.]+/g) ?? []).map(
+      (rule) => `${page} ${rule}`,
+    ),
   )
   equal(listed.sort(), protocolRules.map(({ rule, page }) => `${page} ${rule}`).sort())
 })

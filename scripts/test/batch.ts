@@ -30,6 +30,7 @@ export interface BatchOptions {
   readonly timeoutMs: number
   /** Once it has fired, no further process starts. */
   readonly signal: AbortSignal
+  readonly env: NodeJS.ProcessEnv
   onResult(result: FileResult): void
 }
 
@@ -41,11 +42,15 @@ export async function runBatch(files: readonly string[], options: BatchOptions):
 }
 
 /** Returns the number of files that have a result, which is at least 1. */
-async function runWorker(files: readonly string[], { timeoutMs, onResult }: BatchOptions): Promise<number> {
+async function runWorker(
+  files: readonly string[],
+  { timeoutMs, env, onResult }: BatchOptions,
+): Promise<number> {
   // One pipe for both streams keeps them in order, so that each line is attributed to the right file.
   const command = [process.execPath, ...process.execArgv, worker, ...files]
   const child = spawn('sh', ['-c', 'exec "$@" 2>&1', 'sh', ...command], {
     cwd: root,
+    env,
     stdio: ['pipe', 'pipe', 'inherit'],
   })
   let finished = 0

@@ -1,17 +1,20 @@
 // A second run on the same commit continues with the files that have not passed.
 
 import { execFileSync } from 'node:child_process'
+import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { temporaryFolder } from '@quorate/test-support/temporary-folder'
 import { test } from 'uvu'
-import { equal } from 'uvu/assert'
+import { equal, match } from 'uvu/assert'
 import { limitMs, outputOf, startRun } from './run.test-support.ts'
 
 let repository = ''
 
 const git = (...args: string[]) =>
-  execFileSync('git', ['-c', 'user.name=Test', '-c', 'user.email=test@example.com', ...args], { cwd: repository })
+  execFileSync('git', ['-c', 'user.name=Test', '-c', 'user.email=test@example.com', ...args], {
+    cwd: repository,
+  })
 
 /** Returns the names of the fixtures that were run. */
 async function run(...names: string[]): Promise<string[]> {
@@ -33,6 +36,14 @@ test('only the files with a failed or skipped test run again', async () => {
   equal(await run('passing', 'skipping', 'failing'), ['skipping', 'failing'])
 })
 
+test('the summary of a resumed run names what has failed before', async () => {
+  await run('failing')
+  match(
+    await outputOf(startRun(limitMs, 'passing')),
+    /^Failed in an earlier run: .*failing\.ts\n\d+ passed, 0 failed$/m,
+  )
+})
+
 test('all files run again after a change, whether it is committed or not', async () => {
   await run('passing', 'failing')
   writeFileSync(join(repository, 'new.ts'), '')
@@ -49,6 +60,14 @@ test('a run after a complete success starts over', async () => {
 
 test('a second run does not hide that a file leaves a process behind', async () => {
   await run('leaves-daemon')
+  equal(await run('leaves-daemon'), ['leaves-daemon'])
+})
+
+test('neither does a second run after an interruption', async () => {
+  const first = startRun(limitMs, 'leaves-daemon')
+  await once(first.stdout as NodeJS.ReadableStream, 'data')
+  first.kill('SIGINT')
+  await once(first, 'exit')
   equal(await run('leaves-daemon'), ['leaves-daemon'])
 })
 

@@ -1,40 +1,48 @@
 // Lets `npm run test:all` continue where an interrupted or failed run of the same commit has stopped.
 
 import { spawnSync } from 'node:child_process'
-import { appendFileSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { appendFileSync, existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 
-/** The test files that have passed on one commit, with one version of Node.js. */
+type Verdict = 'passed' | 'failed'
+
+/** Returns the commit of a repository; `null` if it has uncommitted changes, or if `folder` is no repository. */
+function findCommit(folder: string): string | null {
+  const git = (...args: string[]) => spawnSync('git', args, { cwd: folder, encoding: 'utf8' })
+  const head = git('rev-parse', 'HEAD')
+  const changes = git('--no-optional-locks', 'status', '--porcelain')
+  return head.status === 0 && changes.status === 0 && changes.stdout === '' ? head.stdout.trim() : null
+}
+
+/** The results of test files on one commit, with one version of Node.js. */
 export class Checkpoint {
-  /** Where the list is stored, with one test file on each line. */
+  /** Where the results are stored. Each line has a verdict and the path of a test file. */
   readonly path: string
-  /** The files that passed in earlier runs. */
-  readonly passed: ReadonlySet<string>
-  readonly #earlier: string
+  /** The test files that passed or failed in earlier runs. A file that failed and then passed is in both sets. */
+  readonly earlier: Readonly<Record<Verdict, Set<string>>> = { passed: new Set(), failed: new Set() }
+  readonly #folder: string
+  readonly #commit: string
 
-  /** Returns `null` if `folder` has uncommitted changes or is no repository, because no commit describes its files. */
+  /** Returns `null` if no commit describes the files in `folder`. */
   static open(folder: string): Checkpoint | null {
-    const git = (...args: string[]) => spawnSync('git', args, { cwd: folder, encoding: 'utf8' })
-    const head = git('rev-parse', 'HEAD')
-    const changes = git('status', '--porcelain')
-    if (head.status !== 0 || changes.status !== 0 || changes.stdout !== '') return null
-    return new Checkpoint(join(folder, 'node_modules/.cache/test-all', `${head.stdout.trim()}-${process.version}`))
+    const commit = findCommit(folder)
+    return commit === null ? null : new Checkpoint(folder, commit)
   }
 
-  private constructor(path: string) {
-    mkdirSync(dirname(path), { recursive: true })
-    this.path = path
-    this.#earlier = existsSync(path) ? readFileSync(path, 'utf8') : ''
-    this.passed = new Set(this.#earlier.split('\n').filter(Boolean))
+  private constructor(folder: string, commit: string) {
+    this.#folder = folder
+    this.#commit = commit
+    this.path = join(folder, 'node_modules/.cache/test-all', `${commit}-${process.version}`)
+    mkdirSync(dirname(this.path), { recursive: true })
+    const text = existsSync(this.path) ? readFileSync(this.path, 'utf8') : ''
+    for (const [, verdict, file = ''] of text.matchAll(/^(passed|failed) (.+)$/gm))
+      this.earlier[verdict as Verdict].add(file)
   }
 
-  add(file: string): void {
-    appendFileSync(this.path, `${file}\n`)
-  }
-
-  /** Forgets the files that this run has added. */
-  revert(): void {
-    writeFileSync(this.path, this.#earlier)
+  /** Does nothing if the working tree has changed during the run, because the result may then not be the commit's. */
+  add(verdict: Verdict, files: readonly string[]): void {
+    if (files.length === 0 || findCommit(this.#folder) !== this.#commit) return
+    appendFileSync(this.path, files.map((file) => `${verdict} ${file}\n`).join(''))
   }
 
   /** Makes the next run start over. */

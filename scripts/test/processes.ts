@@ -4,6 +4,7 @@
 //
 // The search also finds clusters that were not closed, because a process runs in each of their network namespaces.
 
+import { randomUUID } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 
@@ -28,6 +29,12 @@ export function markProcesses(): string {
   const mark = `${process.env[variable] ?? ''}/${process.pid}-${Date.now()}`
   process.env[variable] = mark
   return mark
+}
+
+/** Returns a mark for a part of a run, and the environment that gives it to a process. Such a process also has `mark`. */
+export function markPart(mark: string): { readonly mark: string; readonly env: NodeJS.ProcessEnv } {
+  const partMark = `${mark}/${randomUUID()}`
+  return { mark: partMark, env: { ...process.env, [variable]: partMark } }
 }
 
 /** Returns the running processes with this mark, except for this process. Empty on systems without /proc. */

@@ -1,10 +1,10 @@
 // Runs test files on all cores, and ends the processes that they leave behind.
 
 import { availableParallelism } from 'node:os'
-import { type BatchOptions, runBatch } from './batch.ts'
+import { type FileResult, runBatch } from './batch.ts'
 import type { Checkpoint } from './checkpoint.ts'
 import { formBatches, startsDaemons } from './files.ts'
-import { endProcesses, markProcesses, untilEnded } from './processes.ts'
+import { endProcesses, markPart, markProcesses, untilEnded } from './processes.ts'
 import { type Counts, Report } from './report.ts'
 
 export interface RunOptions {
@@ -16,32 +16,41 @@ export interface RunOptions {
   readonly areQuick?: boolean
   /** A line for the summary that says what this run leaves out. */
   readonly omitted?: string
-  /** If given, the run leaves out the files that have passed there, and adds those that pass without a skipped test. */
+  /** If given, the run leaves out the files that have passed there, and adds its own results. */
   readonly checkpoint?: Checkpoint | null
 }
 
 /** Runs the test files at `paths` below the root, and reports on stdout. */
 export async function runTests(paths: readonly string[], options: RunOptions = {}): Promise<Counts> {
-  const { checkpoint } = options
-  const files = paths.filter((path) => !checkpoint?.passed.has(path))
-  const resumed =
-    files.length < paths.length
-      ? `${paths.length - files.length} of ${paths.length} files passed in an earlier run of this commit. To repeat them, delete ${checkpoint?.path}`
-      : undefined
+  const { checkpoint, timeoutMs = 900_000, leftoversMs = 30_000 } = options
+  const files = paths.filter((path) => !checkpoint?.earlier.passed.has(path))
+  const resumed = checkpoint ? describeEarlierRuns(checkpoint) : undefined
   if (resumed !== undefined) console.log(resumed)
   const mark = markProcesses()
   const interrupted = endOnSignal(mark)
   const report = new Report(files.length)
-  const batchOptions: BatchOptions = {
-    timeoutMs: options.timeoutMs ?? 900_000,
-    signal: interrupted,
-    onResult(result) {
+  const recordings: Promise<void>[] = []
+
+  /** Files count as passed only once their processes have ended. Otherwise, a resumed run would hide a leak. */
+  async function record(passed: readonly string[], batchMark: string): Promise<void> {
+    const leftovers = await untilEnded(batchMark, leftoversMs)
+    if (leftovers.length === 0 && !interrupted.aborted) checkpoint?.add('passed', passed)
+  }
+
+  async function run(batch: readonly string[]): Promise<void> {
+    const { mark: batchMark, env } = markPart(mark)
+    const passed: string[] = []
+    const onResult = (result: FileResult): void => {
       // An interruption kills the files that run. That says nothing about them.
       if (interrupted.aborted) return
       const { failed, skipped } = report.add(result)
-      if (failed + skipped === 0) checkpoint?.add(result.path)
-    },
+      if (failed > 0) checkpoint?.add('failed', [result.path])
+      else if (skipped === 0) passed.push(result.path)
+    }
+    await runBatch(batch, { timeoutMs, signal: interrupted, env, onResult })
+    if (checkpoint) recordings.push(record(passed, batchMark))
   }
+
   const cores = availableParallelism()
   const onDaemons = files.filter(startsDaemons)
   const others = files.filter((file) => !onDaemons.includes(file))
@@ -49,17 +58,13 @@ export async function runTests(paths: readonly string[], options: RunOptions = {
   const queue = formBatches(others)
   // Corosync declares a node dead if it gets no CPU time, so there is at most one of these files for each core. Only quick
   // files may run beside them, one at a time.
-  const daemons = runBatches(daemonQueue, cores, batchOptions)
+  const daemons = runBatches(daemonQueue, cores, run)
   if (!options.areQuick) await daemons
   // One more than there are cores, since tests spend some of their time waiting.
-  await Promise.all([
-    runBatches(queue, 1, batchOptions),
-    daemons.then(() => runBatches(queue, cores, batchOptions)),
-  ])
-  const leftovers = await untilEnded(mark, options.leftoversMs ?? 30_000)
-  for (const { command } of leftovers) report.fail(`left running by a test: ${command}`)
-  // Any file of this run may have started the process, so none of them counts as passed.
-  if (leftovers.length > 0) checkpoint?.revert()
+  await Promise.all([runBatches(queue, 1, run), daemons.then(() => runBatches(queue, cores, run))])
+  for (const { command } of await untilEnded(mark, leftoversMs))
+    report.fail(`left running by a test: ${command}`)
+  await Promise.all(recordings)
   await endProcesses(mark)
   if (interrupted.aborted) report.fail('interrupted before all tests had run')
   const counts = report.summarize(resumed ?? options.omitted)
@@ -67,10 +72,23 @@ export async function runTests(paths: readonly string[], options: RunOptions = {
   return counts
 }
 
+/** Also names earlier failures, because a test that passes only at its second try has still found something. */
+function describeEarlierRuns({ earlier: { passed, failed }, path }: Checkpoint): string | undefined {
+  if (passed.size + failed.size === 0) return undefined
+  return [
+    `Left out: ${passed.size} files that passed in earlier runs of this commit. To repeat them, delete ${path}`,
+    ...[...failed].map((file) => `Failed in an earlier run: ${file}`),
+  ].join('\n')
+}
+
 /** Takes batches from the front of `queue` until it is empty. */
-async function runBatches(queue: string[][], concurrency: number, options: BatchOptions): Promise<void> {
+async function runBatches(
+  queue: string[][],
+  concurrency: number,
+  run: (batch: string[]) => Promise<void>,
+): Promise<void> {
   const work = async (): Promise<void> => {
-    for (let batch = queue.shift(); batch !== undefined; batch = queue.shift()) await runBatch(batch, options)
+    for (let batch = queue.shift(); batch !== undefined; batch = queue.shift()) await run(batch)
   }
   await Promise.all(Array.from({ length: concurrency }, work))
 }
