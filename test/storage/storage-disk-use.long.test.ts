@@ -85,7 +85,7 @@ interface Kept {
 
 /** Returns the limit from docs/storage.md. The overhead of entries is negligible, because each has several commands. */
 function boundBytes({ retentions = 1, archives = 0 }: Kept): number {
-  const sinceSnapshot = Math.max(limits.logBytesMax, snapshotBytes)
+  const sinceSnapshot = Math.max(limits.logBytesMax, snapshotBytes / 4)
   const log = retentions * limits.retainedBytesMax + sinceSnapshot + meanwhileBytes
   return log + 2 * snapshotBytes + archives * (log + snapshotBytes + 4 * mebibyte) + 16 * mebibyte
 }
