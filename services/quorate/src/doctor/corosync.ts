@@ -238,7 +238,7 @@ export function judgeLatency(totem: string): Verdict {
   if (value === undefined) return skipped(`Corosync does not report its setting ${key}`)
   if (Number(value) <= wanted) return ok(`Corosync's token rests between messages (${key} is ${value})`)
   return warning(
-    `Corosync's token rotates ${value} times after each message (${key}). On hosts with few cores, writes can take several times as long`,
+    `Corosync's token rotates ${value} times after each message (${key}). On hosts with few cores, this can slow down writes`,
     `Set "${key}: ${wanted}" in the section totem of corosync.conf on all hosts, increase config_version if there is one, and run "corosync-cfgtool -R". ` +
       `With pcs, run "pcs cluster config update totem ${key}=${wanted}" instead. On Proxmox, make both edits in /etc/pve/corosync.conf on one host`,
   )
