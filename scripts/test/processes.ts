@@ -33,7 +33,8 @@ export function markProcesses(): string {
 
 /** Returns a mark for a part of a run, and the environment that gives it to a process. Such a process also has `mark`. */
 export function markPart(mark: string): { readonly mark: string; readonly env: NodeJS.ProcessEnv } {
-  const partMark = `${mark}/${randomUUID()}`
+  // A slash would make the part look like a run within this run (hooks.mjs).
+  const partMark = `${mark}-${randomUUID()}`
   return { mark: partMark, env: { ...process.env, [variable]: partMark } }
 }
 
