@@ -200,7 +200,10 @@ test(
     const disk = new MemoryDisk()
     const replica = await open(cluster, disk, { limits: { logBytesMax: 100 } })
     await Promise.all(Array.from({ length: 2000 }, (_, n) => replica.submit.register(`name ${n}`)))
-    await waitUntil(() => (replica.status.stored?.snapshot ?? 0) > 0, 'a snapshot')
+    await waitUntil(
+      () => replica.status.stored?.snapshot === replica.status.applied,
+      'a snapshot of all names',
+    )
     const before = replica.status.stored?.snapshot
     await add(replica, 20)
     assert.is(replica.status.stored?.snapshot, before)
