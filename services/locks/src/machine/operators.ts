@@ -6,7 +6,7 @@ import type { LockContext } from './events.ts'
 import { grantNext, isExpired } from './grant.ts'
 import { checkName, idLengthMax, reject } from './rejections.ts'
 import { revoke, terminate } from './sessions.ts'
-import { type AuditRecord, afterLock, lockPrefix, ordinal, type Request, separator } from './state.ts'
+import { type AuditRecord, keyAfter, lockPrefix, ordinal, type Request, separator } from './state.ts'
 import { type Draft, forgetDelay, lockOf } from './tables.ts'
 
 type Signed = {
@@ -40,7 +40,7 @@ export interface TakeAwayInput {
 
 /** Takes a lock from its holders. A timer continues work that is too much for one log entry. */
 export function takeAway(state: Draft, { lock, from, lastToken }: TakeAwayInput, ctx: LockContext): void {
-  for (const [place, key] of state.holders.range({ from, below: afterLock(lock) })) {
+  for (const [place, key] of state.holders.range({ from, below: keyAfter(lock) })) {
     if (!hasBudget(state, ctx, 'served')) {
       ctx.schedule(`force ${lock}`, { afterMs: 0 }, 'takeAway', { lock, from: place, lastToken })
       return
@@ -103,7 +103,7 @@ function* waitedFor({ queues }: Draft, from: string): Iterable<string> {
     const [place] = entry
     const lock = place.slice(0, place.lastIndexOf(separator))
     yield lock
-    least = afterLock(lock)
+    least = keyAfter(lock)
   }
 }
 

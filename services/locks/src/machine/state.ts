@@ -196,7 +196,7 @@ export const requestKey = (session: string, id: string): string => `${session}${
 
 /** Returns the number of a session's requests, both granted and waiting. */
 export const countRequests = ({ requests }: Pick<ReadonlyLockState, 'requests'>, session: string): number =>
-  requests.count({ from: requestKey(session, ''), below: `${session}\x01` })
+  requests.count({ from: requestKey(session, ''), below: keyAfter(session) })
 
 /** Key of a request by owner. The requests of an owner are neighbours. */
 export const ownerKey = ({ session, owner, id }: Pick<Request, 'session' | 'owner' | 'id'>): string =>
@@ -225,8 +225,8 @@ export const valueKey = (lock: string, name: string): string => `${lockPrefix(lo
 /** Start of all keys that belong to a lock. */
 export const lockPrefix = (lock: string): string => `${lock}${separator}`
 
-/** First key after all that belong to a lock. */
-export const afterLock = (lock: string): string => `${lock}\x01`
+/** First key after all keys whose first part is `name`, such as a lock or a session. */
+export const keyAfter = (name: string): string => `${name}\x01`
 
 /** Text that sorts as the number does. */
 export const ordinal = (number: number): string => number.toString(16).padStart(14, '0')
