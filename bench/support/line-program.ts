@@ -2,7 +2,7 @@
 // and sends it commands. The program itself calls `serveCommands`.
 
 import { type ChildProcessWithoutNullStreams, spawnSync } from 'node:child_process'
-import { once } from 'node:events'
+import { on, once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
@@ -49,7 +49,7 @@ export function quorateCommand(...args: readonly string[]): Command {
 
 export class LineProgram {
   readonly #child: ChildProcessWithoutNullStreams
-  readonly #lines: AsyncIterator<string>
+  readonly #lines: AsyncIterator<string[]>
   /** Resolves when the program has ended and its whole output was read. */
   readonly #ended: Promise<unknown[]>
   #stderr = ''
@@ -58,7 +58,8 @@ export class LineProgram {
   constructor(node: ClusterNode, command: Command, scheduling: readonly string[] = realTime) {
     const [program, ...args] = [...scheduling, ...command] as unknown as Command
     this.#child = node.spawn(program, args)
-    this.#lines = createInterface(this.#child.stdout)[Symbol.asyncIterator]()
+    // Unlike the iterator of `readline`, this never pauses the pipe. A node would stop if nobody read its log.
+    this.#lines = on(createInterface(this.#child.stdout), 'line', { close: ['close'] })
     this.#ended = once(this.#child, 'close')
     this.#child.stderr.on('data', (text: Buffer) => {
       this.#stderr += text.toString()
@@ -81,7 +82,7 @@ export class LineProgram {
    */
   async respond(): Promise<string> {
     const { value, done } = await this.#lines.next()
-    if (done !== true) return value
+    if (done !== true) return value[0] as string
     const [code, signal] = await this.#ended
     throw new Error(
       `A process has exited (${signal ?? `exit code ${code}`}): ${this.#stderr || 'no error output'}`,
