@@ -1,21 +1,31 @@
-// The log of `quorate serve` on two daemons: what it tells an operator.
+// The log of `quorate serve` on real daemons: what it tells an operator, and what happens if nobody reads it.
 
+import { join } from 'node:path'
 import { createInterface } from 'node:readline'
+import type { Readable } from 'node:stream'
+import { connect, JobClient } from '@quorate/client'
 import { type ClusterNode, CorosyncCluster } from '@quorate/testkit'
-import { match } from 'uvu/assert'
+import { match, ok } from 'uvu/assert'
 import { clusterTest } from '../support/cluster-test.ts'
-import { waitUntil } from '../support/wait-until.ts'
+import { temporaryFolder } from '../support/temporary-folder.ts'
+import { hangLimitMs, waitUntil } from '../support/wait-until.ts'
 
 const test = clusterTest('log of quorate serve')
 const program = 'services/quorate/src/main.ts'
 
-/** Starts the service. Returns the messages of its log, which is JSON because stdout is not a terminal. */
-function serve(node: ClusterNode, ...options: string[]): readonly string[] {
-  const child = node.spawn(process.execPath, [...process.execArgv, program, 'serve', ...options])
+/** Starts the service. Returns its standard output. */
+const start = (node: ClusterNode, ...options: string[]): Readable =>
+  node.spawn(process.execPath, [...process.execArgv, program, 'serve', ...options]).stdout
+
+/** Returns the messages of a log, which is JSON because stdout is not a terminal. */
+function readMessages(output: Readable): readonly string[] {
   const log: string[] = []
-  createInterface(child.stdout).on('line', (line) => log.push(JSON.parse(line).msg))
+  createInterface(output).on('line', (line) => log.push(JSON.parse(line).msg))
   return log
 }
+
+const serve = (node: ClusterNode, ...options: string[]): readonly string[] =>
+  readMessages(start(node, ...options))
 
 /** Waits for a message after the first `skipped` ones. Returns its position in the log, counted from 1. */
 async function waitForMessage(log: readonly string[], expected: RegExp, skipped = 0): Promise<number> {
@@ -53,6 +63,43 @@ test('the log says where the service listens, and what to do when it has lost it
     /^Nothing can be committed here: node 2 is missing, .* restore the network/,
     began,
   )
+})
+
+test('a node waits while nobody reads its log, the others carry on, and no line of the audit is lost', async () => {
+  await using cluster = await CorosyncCluster.start({ nodes: 3 })
+  const folder = temporaryFolder('serve-log')
+  const socketOf = (nodeid: number): string => join(folder, `operator-${nodeid}`)
+  const optionsOf = (nodeid: number): string[] => ['--operator', socketOf(nodeid), '--job-kinds', 'command']
+  const output = start(cluster.node(1), ...optionsOf(1))
+  const log = readMessages(output)
+  const otherLogs = [2, 3].map((nodeid) => serve(cluster.node(nodeid), ...optionsOf(nodeid)))
+  for (const each of [log, ...otherLogs]) {
+    await waitForMessage(each, /^Node \d listens/)
+    await waitForMessage(each, /^This node is part of a majority$/)
+  }
+  await using first = new JobClient({ urls: [`unix:${socketOf(1)}`], deadlineMs: hangLimitMs })
+  await using second = new JobClient({ urls: [`unix:${socketOf(2)}`], deadlineMs: hangLimitMs })
+  await using connection = connect(`unix:${socketOf(2)}`, { deadlineMs: hangLimitMs })
+  const job = { command: `true ${'x'.repeat(1_000)}` }
+
+  // The lines of these commands are many times larger than the buffers of a pipe.
+  const count = 1_000
+  let confirmed = 0
+  async function putAll(): Promise<void> {
+    for (; confirmed < count; confirmed++) await first.put(`first-${confirmed}`, job)
+  }
+  const hangs = async (): Promise<boolean> =>
+    confirmed > 0 &&
+    (await connection.admin.query.status()).nodes.some(({ node, state }) => node === 1 && state === 'silent')
+  async function resumeAfterHang(): Promise<void> {
+    await waitUntil(async () => confirmed === count || (await hangs()))
+    await second.put('second', job)
+    ok(confirmed < count, 'the node has confirmed commands whose lines it could not write')
+    output.resume()
+  }
+  output.pause()
+  await Promise.all([putAll(), resumeAfterHang()])
+  await waitUntil(() => log.filter((line) => line.startsWith('Audit:')).length >= 2 * count)
 })
 
 test.run()
