@@ -173,7 +173,7 @@ test('a job that no node can run', async () => {
 test('a setting that is refused', async () => {
   const key = 'quorate.locks.ttlMsMax'
   await cluster.node(2).exec('corosync-cmapctl', ['-s', key, 'str', 'soon'])
-  await untilReported(1, 'Node 2: .*locks.ttlMsMax.*soon', 'quorate config set')
+  await untilReported(1, 'Node 2: .*locks.ttlMsMax: expected a whole number', 'quorate config set')
   await assertAlerts('SettingRejected')
   await cluster.node(2).exec('corosync-cmapctl', ['-d', key])
 })
