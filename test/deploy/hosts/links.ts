@@ -44,9 +44,9 @@ async function followAdvice(tool: string): Promise<void> {
   const [first = '', second = '', third = ''] = await Promise.all(
     [1, 2, 3].map((id) => untilStanding(id, 'ring-unstable')),
   )
-  match(first, /no link to node 3\b/)
-  match(third, /no link to node 1\b/)
-  match(second, /keeps forming new rings.*"quorate status" on nodes 1, 3/)
+  match(first, /no link to node 3\b/, first)
+  match(third, /no link to node 1\b/, third)
+  match(second, /keeps forming new rings.*"quorate status" on nodes 1, 3/, second)
   // If each end advised its own stop, two operators would stop both.
   for (const line of [first, third]) match(line, /stop Corosync on node 3\b/)
   const commands = [...third.matchAll(/"(.*?)"/g)].map(([, command = '']) => command)
