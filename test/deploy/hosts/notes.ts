@@ -30,10 +30,16 @@ export async function copyNotes(file: string, version: 1 | 2, code: string = '')
   }
 }
 
-/** Checks that a command exits with 1, and says why. Returns its message. */
-export async function checkFails(id: number, command: string, reason: RegExp): Promise<string> {
+/** Checks that a command exits with 1, and says why. Its stdout must match `output`, or else be empty. Returns its message. */
+export async function checkFails(
+  id: number,
+  command: string,
+  reason: RegExp,
+  output = /^$/,
+): Promise<string> {
   const { code, stdout, stderr } = await host(id).exec(command)
-  equal([code, stdout], [1, ''], stderr)
+  equal(code, 1, stderr)
+  match(stdout, output, stdout)
   match(stderr, reason, stderr)
   return stderr
 }

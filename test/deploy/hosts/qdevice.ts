@@ -2,7 +2,7 @@
 // a user's service with the policy `votequorum`. Each test follows the advice that Quorate prints.
 
 import { is, match, not, ok } from 'uvu/assert'
-import { copyNotes, notesSettings, untilNotesReady, untilOutput } from './notes.ts'
+import { checkFails, copyNotes, notesSettings, untilNotesReady, untilOutput } from './notes.ts'
 import { bootFresh, caseOf, cluster, host, hostSuite, runBlocks, runCase, untilReady } from './set-up.ts'
 
 const test = hostSuite('qdevice')
@@ -83,10 +83,8 @@ async function bootFirstApart(): Promise<void> {
 /** Host a continues without the other host and the qdevice. Then both return. */
 async function surviveAlone(value: string): Promise<void> {
   await host(3).run('systemctl stop corosync-qnetd')
-  const { code, stdout, stderr } = await host(1).exec(await loseSecond())
-  is(code, 1, stderr)
-  match(stdout, /^Groups reached: notes, quorate\. .*\n$/, stdout)
-  match(stderr, /does not let the group continue.*If the qdevice is down/, stderr)
+  const reason = /does not let the group continue.*If the qdevice is down/
+  await checkFails(1, await loseSecond(), reason, /^Groups reached: notes, quorate\. .*\n$/)
   const status = await untilOutput(1, 'quorate status', /only while its host is certainly off/)
   not.match(status, 'pcs')
   const advice = readAdvice(status, 'If the qdevice is down')
