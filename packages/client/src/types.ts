@@ -929,7 +929,7 @@ export interface JobLimits {
   readonly cpu?: string | undefined
   /** Address space of each process: a number of MiB, or a size such as `2GiB`. */
   readonly memoryMb?: number | string | undefined
-  /** Niceness, from 0 to 19. */
+  /** From 0 to 19. It is added to the niceness of the service. */
   readonly nice?: number | undefined
 }
 

@@ -154,7 +154,12 @@ const limits = z
       )
       .optional()
       .describe('Address space of each process: a number of MiB, or a size such as `2GiB`'),
-    nice: z.int().min(0).max(19).optional().describe('Niceness, from 0 to 19'),
+    nice: z
+      .int()
+      .min(0)
+      .max(19)
+      .optional()
+      .describe('From 0 to 19. It is added to the niceness of the service'),
   })
   .meta({ title: 'JobLimits', description: 'Limits of each process of a command' })
 

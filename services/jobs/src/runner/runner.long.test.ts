@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { createServer, type IncomingMessage, type RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { hostname } from 'node:os'
+import { getPriority, hostname } from 'node:os'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -104,7 +104,7 @@ test('a command does not see the secrets of the service', async (context) => {
 test('limits apply to a command', async (context) => {
   const limits = { cpu: '7s', memoryMb: 1_000, nice: 5 }
   const { text } = await runOnce(context, { command: 'ulimit -t; ulimit -v; nice', limits })
-  is(text, '7\n1024000\n5\n')
+  is(text, `7\n1024000\n${Math.min(getPriority() + limits.nice, 19)}\n`)
   // The programs that apply the limits need not be in the PATH of the job.
   is((await runOnce(context, { command: 'echo done', env: { PATH: '/nowhere' }, limits })).text, 'done\n')
 })
