@@ -208,7 +208,7 @@ const groups = { user: ofUser, services: ofServices, store: ofStore }
 
 /** These do not wait. Their responses are short, or are made as those of `KV/Txn` or `GET /keys` are. */
 const others =
-  /^(Lease\/Lease(Grant|Revoke|TimeToLive|Leases)|KV\/(Put|DeleteRange|Compact)|Cluster\/|Auth\/|Lock\/Unlock|Election\/(Proclaim|Leader|Resign)|Maintenance\/(Alarm|Status|Defragment|Hash)|\w+ \/(keys|websocket|healthz|readyz|tls\/ca|openapi.json|(\w+\/)?metrics))/
+  /^(Lease\/Lease(Grant|Revoke|TimeToLive|Leases)|KV\/(Put|DeleteRange|Compact)|Cluster\/|Auth\/|Lock\/Unlock|Election\/(Proclaim|Leader|Resign)|Maintenance\/(Alarm|Status|Defragment|Hash)|\w+ \/(keys|websocket|healthz|readyz|tls\/ca|(admin\/)?openapi.json|(\w+\/)?metrics))/
 
 /** Outcomes of calls that were admitted, and of those that have met a limit. A blocking command ends with 409. */
 const admitted = ['200', '409', 'grpc 0']
@@ -255,10 +255,9 @@ async function listKinds(): Promise<Map<string, { readonly isPoll: boolean }>> {
 
 const kinds = listKinds()
 
-async function checkCoverage(): Promise<void> {
+export async function listKindsWithoutCase(): Promise<string[]> {
   const covered = Object.values(groups).flatMap((cases) => cases.map(({ kind }) => kind))
-  const missing = [...(await kinds).keys()].filter((kind) => !others.test(kind) && !covered.includes(kind))
-  equal(missing, [])
+  return [...(await kinds).keys()].filter((kind) => !others.test(kind) && !covered.includes(kind))
 }
 
 async function readCallMemory(node: StalledNode): Promise<number> {
@@ -307,7 +306,6 @@ async function play(node: StalledNode, each: Case): Promise<void> {
 }
 
 export function sweepStalls(group: keyof typeof groups): void {
-  test('each kind of stream and wait has a case', checkCoverage)
   for (const each of groups[group]) {
     const name = each.remark === undefined ? each.kind : `${each.kind} with ${each.remark}`
     if (!new RegExp(process.argv[2] ?? '').test(name)) continue
