@@ -48,13 +48,17 @@ export function sweepAttacks(front: Front): void {
     const expected =
       front === 'routes'
         ? [
-            'POST /queries/cluster/tokens',
             'GET /queries/cluster/tokens',
-            'POST /queries/cluster/roster',
             'GET /tls/ca',
+            'POST /queries/cluster/roster',
+            'POST /queries/cluster/tokens',
           ]
         : []
-    equal(refused, expected, 'These reads have not reached the state. Add values for them to `adjustments`')
+    equal(
+      refused.sort(),
+      expected,
+      'These reads have not reached the state. Add values for them to `adjustments`',
+    )
     await waitUntil(async () => {
       const metrics = await overload.ask('GET', '/metrics')
       return ['call_memory_bytes', 'polls'].every((name) => metrics.includes(`\nquorate_${name} 0\n`))
