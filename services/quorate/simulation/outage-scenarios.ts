@@ -143,7 +143,8 @@ export const outageScenarios: Readonly<Record<string, () => Promise<void>>> = {
         for (const status of [200, 204, 400, 401, 404, 409, 429, 500, 503]) {
           gateway.fail(status, format)
           await using client = connect<Simulated>(scene.options.urls, scene.options)
-          assert.equal(await client.part('ledger').submit.add('a'), ++count)
+          const result = await client.part('ledger').submit.add('a').catch(String)
+          assert.equal(result, ++count, `After the status ${status}, the command returned ${result}`)
         }
     },
   ),
