@@ -15,18 +15,18 @@ export const faultsInVoters = {
   'commit-by-new-voters': {
     rule: 'R5.37',
     fault: 'In a joint epoch, a majority of the new voters commits.',
-    file: 'protocol/epoch.ts',
-    text: 'reachedByEnough(installed.install,',
-    becomes: `reachedByEnough(
-    { ...installed.install, voters: { ...state.voters, nodeids: state.voters.next ?? state.voters.nodeids } },`,
+    file: 'protocol/counting.ts',
+    text: 'return reachedByEnough(install,',
+    becomes: `return reachedByEnough(
+    { ...install, voters: { ...install.voters, nodeids: install.voters.next ?? install.voters.nodeids } },`,
   },
   'commit-by-old-voters': {
     rule: 'R5.37',
     fault: 'In a joint epoch, a majority of the old voters commits.',
-    file: 'protocol/epoch.ts',
-    text: 'reachedByEnough(installed.install,',
+    file: 'protocol/counting.ts',
+    text: 'return reachedByEnough(install,',
     becomes:
-      'reachedByEnough({ ...installed.install, voters: { ...state.voters, next: state.voters.nodeids } },',
+      'return reachedByEnough({ ...install, voters: { ...install.voters, next: install.voters.nodeids } },',
   },
   'read-by-new-voters': {
     rule: 'R5.37',

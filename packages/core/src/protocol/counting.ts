@@ -1,7 +1,7 @@
 // Decides which messages count in an epoch, and when enough voters have responded (docs/protocol, "Acks and commit").
 
 import { type Ballot, sameBallot } from '../model/ballot.ts'
-import type { Participant } from '../model/entry.ts'
+import type { Index, Participant } from '../model/entry.ts'
 import { electorates, majorityOf } from '../model/group.ts'
 import { type Process, sameProcess } from '../model/identity.ts'
 import type { Install } from '../wire/messages.ts'
@@ -44,3 +44,11 @@ export function reachedByEnough(
 /** Whether the voters for which `has` returns true are as many as a commit needs. */
 export const isEnough = (install: Install, has: (nodeid: number) => boolean): boolean =>
   reachedByEnough(install, (nodeid) => Number(has(nodeid))) === 1
+
+/**
+ * Returns the highest index for which this replica has delivered the acks of a quorum (R7.3). A joiner delivers acks,
+ * too, so this can be far above its `commit`.
+ */
+export function quorumAckedIndex({ install, acks }: InstalledState): Index {
+  return reachedByEnough(install, (nodeid) => acks.get(nodeid)?.index ?? 0)
+}

@@ -142,7 +142,7 @@ export function leaveIfDiskLags(state: State): void {
   const { active, joiner, backlog } = state
   if ((!active && joiner === null) || !backlogExceeds(state, 1)) return
   notify(state, { notice: 'slow-disk', ...backlog })
-  leaveEpoch(state, 'sent')
+  leaveEpoch(state)
   dropInstall(state)
   state.lagging = true
 }

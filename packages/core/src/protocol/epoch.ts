@@ -18,7 +18,7 @@ import { sameGroup } from '../model/group.ts'
 import type { Process } from '../model/identity.ts'
 import { encodeBody } from '../wire/entry-bytes.ts'
 import type { Install } from '../wire/messages.ts'
-import { currentEpoch, epochOfVoter, participantOf, reachedByEnough } from './counting.ts'
+import { currentEpoch, epochOfVoter, participantOf, quorumAckedIndex } from './counting.ts'
 import { forgetDigests } from './digests.ts'
 import { notify, send } from './output.ts'
 import { noteCommitted, noteUncommitted, scheduleOpenCommands } from './proposals.ts'
@@ -122,12 +122,9 @@ function fits(state: State, { index, chain }: Position): boolean {
   return own === undefined || own === chain
 }
 
-/**
- * Leaves the epoch after a lost message, and asks for a new round. The other members may stay in the epoch for a while,
- * so this replica must assume that they count every ack it sent (R7.5).
- */
+/** Leaves the epoch after a lost message, and asks for a new round (R7.2). */
 function leaveAfterLoss(state: State): void {
-  leaveEpoch(state, 'sent')
+  leaveEpoch(state)
   dropInstall(state)
   refuse(state, state.epoch.ballot, 'lost')
 }
@@ -148,8 +145,7 @@ export function sendAck(state: State, index: number): void {
 function tryCommit(state: State): void {
   const { active, installed, log } = state
   if (!active || installed === null) return
-  const { acks } = installed
-  const acked = reachedByEnough(installed.install, (nodeid) => acks.get(nodeid)?.index ?? 0)
+  const acked = quorumAckedIndex(installed)
   const index = Math.min(acked, log.last)
   if (index > installed.install.base && !sameBallot(state.sawCommit, state.epoch.ballot))
     noteFirstCommit(state)

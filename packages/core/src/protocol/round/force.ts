@@ -79,7 +79,7 @@ export function isOfLaterGeneration(state: State, install: Install): boolean {
  * another group (R5.27).
  */
 export function archiveState(state: State, claim: Claim): void {
-  leaveEpoch(state, 'delivered-here')
+  leaveEpoch(state)
   dropInstall(state)
   // The pending PROMISE, and the responses of this replica's own round, describe the archived state.
   if (state.promise !== null) state.promise.pending = null
