@@ -117,7 +117,7 @@ export class Census {
   #delivered(step: Step, message: Message): void {
     const { before, state } = step
     if (message.type === 'prepare' && before.active && !state.active && hasAcksInFlight(state))
-      this.count('acks in flight at a PREPARE from a non-participant')
+      this.count('acks in flight at a PREPARE')
     if (message.type === 'install' && isIgnored(message, step))
       this.count('late INSTALL: of an earlier view, or below the promise')
     const epoch = state.installed?.install.ballot.number
@@ -282,7 +282,7 @@ export const replicaEventKinds = [
   'tail cut at adoption',
   'late INSTALL: of an earlier view, or below the promise',
   'PROPOSE of another epoch dropped',
-  'acks in flight at a PREPARE from a non-participant',
+  'acks in flight at a PREPARE',
   'daemon death with acks in flight',
   'PROMISE of a reserved ballot, before its epoch is on disk',
   'REFUSE: promised',
@@ -290,6 +290,7 @@ export const replicaEventKinds = [
   'REFUSE: unlisted',
   'REFUSE: quorum',
   'REFUSE: room',
+  'REFUSE: lost',
   'joined by entries',
   'joined by a snapshot',
   'joined with queued proposals',
