@@ -2,7 +2,7 @@
 
 import { spawn } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
-import { DevGroup } from '@quorate/server'
+import { DevGroup, type DevOptions } from '@quorate/server'
 import type { Io } from '@quorate/server/internal/command-line'
 import { run } from './program.ts'
 import { type Services, service } from './serve.ts'
@@ -15,8 +15,8 @@ export type Nodes = DevGroup<Services>
 /** Access token of an operator. Only jobs with a command or request need it. */
 export const token = 'secret'
 
-export async function openNodes(): Promise<Nodes> {
-  const nodes = await DevGroup.open(service, { log: null, limits: { deadlineMs: 60_000 } })
+export async function openNodes(options: Pick<DevOptions, 'optionsOf'> = {}): Promise<Nodes> {
+  const nodes = await DevGroup.open(service, { log: null, limits: { deadlineMs: 60_000 }, ...options })
   await nodes.createToken('ann', { role: 'operator', token })
   return nodes
 }

@@ -1,7 +1,7 @@
-// Three nodes of a service in this process, for development, demonstrations and tests. They need no Corosync, and lose
-// everything when they end.
+// Three nodes of a service in this process, for development, demonstrations and tests. They need no Corosync. Their
+// disks are in memory, so the state survives any crashes of nodes, but not the end of the process.
 
-import { type Machine, MemoryNetwork, type Transport } from '@quorate/core'
+import { type Machine, MemoryDisk, MemoryNetwork, type Transport } from '@quorate/core'
 import type { TokenOptions } from '../access/identities.ts'
 import { generateToken } from '../access/tokens.ts'
 import type { Service } from '../service/define-service.ts'
@@ -9,7 +9,7 @@ import { type NodeOptions, type OpenNode, openNode } from './node.ts'
 
 export interface DevOptions<M extends Machine = Machine>
   extends Omit<NodeOptions, 'group' | 'transport' | 'voters' | 'storage' | 'signal'> {
-  /** Returns the options that differ between the nodes, such as `map`. Called at each start of a node. */
+  /** Returns the options that differ between the nodes, such as `map` or another `storage`. Called at each start of a node. */
   readonly optionsOf?: (
     nodeid: number,
     transport: Transport,
@@ -42,6 +42,7 @@ export class DevGroup<M extends Machine> {
   readonly #options: DevOptions<M>
   readonly #open = new Map<number, OpenNode<M>>()
   readonly #urls = new Map<number, string>()
+  readonly #disks = new Map(nodeids.map((nodeid) => [nodeid, new MemoryDisk()]))
 
   private constructor(service: Service<M>, options: DevOptions<M>) {
     this.#service = service
@@ -100,7 +101,7 @@ export class DevGroup<M extends Machine> {
     return token
   }
 
-  /** Kills a node. Unless it has storage, it loses its state. */
+  /** Kills a node. Its disk remains for `restart`. */
   async crash(nodeid: number): Promise<void> {
     const node = this.node(nodeid)
     this.#open.delete(nodeid)
@@ -128,17 +129,24 @@ export class DevGroup<M extends Machine> {
     } = this.#options
     const needed = this.nodes[0]?.replica.version
     if (service !== undefined && needed) checkRuns(service.machine, needed)
+    if (this.#open.has(nodeid)) throw new RangeError(`Node ${nodeid} still runs. Call crash(${nodeid}) first`)
+
     const transport = this.network.node(nodeid)
+    const disk = this.#disks.get(nodeid)
+    // The disk is still open if the last start failed early, or used another storage.
+    disk?.crash()
     const node = await openNode((service as Service<M> | undefined) ?? this.#service, {
       ...options,
       group,
       insecure,
       transport,
       voters: nodeids,
+      storage: disk?.open(),
       log: log?.child({}, { msgPrefix: `Node ${nodeid}: ` }) ?? log,
       ...(await optionsOf?.(nodeid, transport)),
     })
     this.#open.set(nodeid, node)
+
     const before = this.#urls.get(nodeid)
     const port = before === undefined ? first && first + nodeid - 1 : Number(new URL(before).port)
     try {
