@@ -12,9 +12,9 @@
  * 4. Store ids decide only which blank nodes are intact (R2.2). So an epoch keeps just these nodes.
  * 5. The rules treat all nodes alike. So each step ends by sorting them, unless `KEEP_NAMES` is defined.
  *
- * The model leaves out learners, bootstrap, `force`, the policy `votequorum`, reads, time and versions, the messages
- * that a merge loses (F2, F5), reserved ballots (R5.46), and a disk that returns after it was replaced. The simulation
- * covers these.
+ * The model assumes that the ack bounds are right, which epoch.pml checks. It leaves out learners, bootstrap, `force`,
+ * the policy `votequorum`, reads, time and versions, the messages that a merge loses (F2), and reserved ballots
+ * (R5.46), all of which the simulation covers. Neither has restores, or a disk that returns after it was replaced.
  *
  * Each `WITHOUT_…` removes one rule, and Spin then finds a loss. To see its schedule:
  *
@@ -66,9 +66,6 @@ byte witnesses;  /* the participants of the epoch with this conflict */
 byte lostSince;  /* those among them that have lost their disk since */
 byte sawCommit;  /* nodes that have seen their joint epoch commit */
 
-/* The node list of each corosync.conf. It has at least the nodes that have been in a ring with this one. */
-byte nodeList[N];
-
 bool isCommitted;
 
 /* Variables of one step. */
@@ -114,7 +111,6 @@ inline collectPromises() {
   EACH_NODE {
     if
     :: HAS(present, n) ->
-      nodeList[n] = nodeList[n] | present;
       current = current | (epoch[n].rank == highest.rank -> ONLY(n) : 0);
 #ifdef WITHOUT_STORE_IDS
       intact = intact | ONLY(n)
@@ -127,17 +123,19 @@ inline collectPromises() {
 }
 
 /*
- * The exception of R5.20. A blank node may have forgotten a change, so the round waits for its node list (R5.41).
- * With three nodes, the need for one intact voter already prevents this loss. So `WITHOUT_NODE_LISTS` removes both.
+ * The second case of R5.20: every voter is here, and those without their data cannot have committed anything alone.
+ * R5.41 only makes the round wait more often, so the model does without it.
  */
 #define VOTERS (highest.voters | highest.next)
-#define FORGOTTEN(n) (HAS(present, n) && epoch[n].rank == 0 -> nodeList[n] : 0)
-#ifdef WITHOUT_NODE_LISTS
-#define NOBODY_IS_MISSING WITHIN(VOTERS, present)
+#define HAS_LOST_MAJORITY(set) ((set) != 0 && MAJORITY(ALL & ~intact, set))
+#if defined(WITHOUT_WAITING_FOR_LOST_DATA)
+#define MAY_LACK_ENTRIES ((intact & VOTERS) == 0)
+#elif defined(WITHOUT_LOST_NEW_VOTERS)
+#define MAY_LACK_ENTRIES HAS_LOST_MAJORITY(highest.voters)
 #else
-#define NOBODY_IS_MISSING \
-  (WITHIN(VOTERS | FORGOTTEN(0) | FORGOTTEN(1) | FORGOTTEN(2), present) && (intact & VOTERS) != 0)
+#define MAY_LACK_ENTRIES (HAS_LOST_MAJORITY(highest.voters) || HAS_LOST_MAJORITY(highest.next))
 #endif
+#define NOTHING_IS_MISSING (WITHIN(VOTERS, present) && !MAY_LACK_ENTRIES)
 
 /*
  * R6.4: a participant that is absent, or has lost its store, may have acked anything. Here, both ack bounds are exact.
@@ -164,16 +162,12 @@ inline chooseLog() {
   fi
 }
 
-/*
- * The property. Only the exception of R5.20 may give up a committed entry, and only if waiting for the absent nodes
- * would not bring it back.
- */
+/* The property: no round gives up a committed entry, however many disks are lost. */
 inline checkBase() {
   if
   :: isCommitted && !isInBase ->
     printf("Nodes %d promise, and choose a log without the committed entry.\n", present);
-    assert(!ROUND_QUORUM(intact, highest) && WITHIN(withEntry, present));
-    isCommitted = false
+    assert(false)
   :: else
   fi
 }
@@ -263,7 +257,7 @@ inline playRound() {
   d_step { collectPromises(); n = 0 }
   /* R5.20 */
   if
-  :: highest.rank > 0 && (ROUND_QUORUM(intact, highest) || NOBODY_IS_MISSING)
+  :: highest.rank > 0 && (ROUND_QUORUM(intact, highest) || NOTHING_IS_MISSING)
   :: else -> goto endOfStep
   fi;
   chooseLog();
@@ -277,13 +271,6 @@ inline playRound() {
 
 inline loseDisk() {
   select (n : 0 .. N - 1);
-#ifdef WITHOUT_NODE_LISTS
-  /* An entry is then lost even if no voter loses its disk. */
-  if
-  :: HAS(epoch[n].voters | epoch[n].next, n) -> goto endOfStep
-  :: else
-  fi;
-#endif
   present = ONLY(n);
   printf("Node %d loses its disk.\n", present);
   clear(epoch[n]);
@@ -304,8 +291,7 @@ inline order(a) {
   if
   :: IS_BELOW(a + 1, a) ->
     copy(highest, epoch[a]); copy(epoch[a], epoch[a + 1]); copy(epoch[a + 1], highest);
-    present = nodeList[a]; nodeList[a] = nodeList[a + 1]; nodeList[a + 1] = present;
-    EACH_NODE { SWAP(epoch[n].voters, a); SWAP(epoch[n].next, a); SWAP(epoch[n].vouched, a); SWAP(nodeList[n], a) }
+    EACH_NODE { SWAP(epoch[n].voters, a); SWAP(epoch[n].next, a); SWAP(epoch[n].vouched, a) }
     SWAP(withEntry, a); SWAP(withRival, a); SWAP(acked, a);
     SWAP(witnesses, a); SWAP(lostSince, a); SWAP(sawCommit, a)
   :: else
@@ -332,7 +318,7 @@ inline normalize() {
 
 active proctype group() {
   /* Node 0 has begun the group. Changes lead from there to every other voter set. */
-  epoch[0].rank = 1; epoch[0].voters = ONLY(0); nodeList[0] = ONLY(0);
+  epoch[0].rank = 1; epoch[0].voters = ONLY(0);
   do
   :: atomic {
       if

@@ -95,6 +95,8 @@ export const outageMeanings: Readonly<Record<string, string>> = {
   'corosync-down': 'Corosync is down on this host.',
   'cut-off': 'This node does not vote, and reaches too few voters.',
   groups: 'Two groups with the same name have met.',
+  'lost-data':
+    'Voters have started without their data, so confirmed changes may be missing. Check their mounts.',
   'no-response': 'The majority does not respond. A node has just died, or the group is overloaded.',
   'no-quorum': 'A majority of the voters is missing.',
   'no-such-log': '`quorate force`: the node of `--log-of` is not present.',

@@ -1,17 +1,18 @@
-// Three hosts on real daemons. Host 1 is forced and dies, and the other two continue without it (docs/deploy.md,
-// "If the lost hosts have continued"). The operator follows the guide and the hints.
+// Three hosts on real daemons, whose operator follows docs/deploy.md and the hints. First, host 1 is forced and dies, and
+// the other two continue without it ("If the lost hosts have continued"). Then two hosts start without their volumes
+// ("If nodes start without their data").
 
-import { renameSync } from 'node:fs'
+import { renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { type Status, StoreClient } from '@quorate/client'
+import { LockClient, type Status, StoreClient } from '@quorate/client'
 import { CorosyncCluster } from '@quorate/testkit'
-import { equal, is, match } from 'uvu/assert'
+import { equal, is, match, ok } from 'uvu/assert'
 import { clusterTest, longTokenMs } from '../support/cluster-test.ts'
 import { port, program, ServiceProcess } from '../support/service-process.ts'
 import { temporaryFolder } from '../support/temporary-folder.ts'
 import { hangLimitMs, waitForValue } from '../support/wait-until.ts'
 
-const test = clusterTest('a forced host that dies')
+const test = clusterTest('forced hosts and lost data')
 
 const folder = temporaryFolder('forced-and-lost')
 const socketOn = (nodeid: number): string => join(folder, `${nodeid}.socket`)
@@ -123,6 +124,70 @@ test('the hint saves the lost write, and resolves the problem', async () => {
     startService(nodeid)
     await untilStatus(nodeid, nodeid === 2 ? /^1,2,3 \/ archived@3$/ : /^1,2,3 \/ $/)
   }
+  equal(crashes, [])
+})
+
+const volumeOf = (nodeid: number): string => `${storageOf(nodeid)}.volume`
+
+/** Acquires and releases a lock, and returns its fencing token. */
+async function nextFencingToken(nodeid: number): Promise<number> {
+  await using client = new LockClient({ urls: [`unix:${socketOn(nodeid)}`], deadlineMs: hangLimitMs })
+  await using lock = await client.acquire('lock')
+  return lock.token
+}
+
+/**
+ * Hosts 1 and 2 confirm `value` and grant a lock while host 3 is away. All three then start, but the first two without
+ * their volumes. Returns the lock's fencing token.
+ */
+async function startWithoutVolumes(value: string): Promise<number> {
+  await services.get(3)?.kill('SIGKILL')
+  await use(1, (client) => client.put('key', value))
+  const token = await nextFencingToken(1)
+
+  for (const nodeid of [1, 2]) {
+    await services.get(nodeid)?.kill('SIGKILL')
+    renameSync(storageOf(nodeid), volumeOf(nodeid))
+  }
+  for (const nodeid of [1, 2, 3]) startService(nodeid)
+
+  for (const nodeid of [1, 2, 3]) {
+    await waitForValue(
+      () => quorate(nodeid, 'status'),
+      /nodes 1, 2 started without the group's data.* First check .* mounted/,
+    )
+  }
+  return token
+}
+
+test('two hosts without their volumes wait, and mounting the volumes recovers everything', async () => {
+  const token = await startWithoutVolumes('mounted')
+
+  for (const nodeid of [1, 2]) {
+    await services.get(nodeid)?.kill('SIGKILL')
+    rmSync(storageOf(nodeid), { recursive: true })
+    renameSync(volumeOf(nodeid), storageOf(nodeid))
+    startService(nodeid)
+    // With the first volume, the group already continues, and refills the empty directory of host 2.
+    await untilHealthy()
+  }
+
+  is((await use(3, (client) => client.get('key')))?.value, 'mounted')
+  ok((await nextFencingToken(3)) > token)
+})
+
+test('if the volumes are lost, the advised command continues the group, and repeats no fencing token', async () => {
+  const token = await startWithoutVolumes('lost')
+
+  const advised = /`quorate (force .*?)`/.exec(await quorate(3, 'status'))?.[1] ?? ''
+  match(
+    await quorate(3, ...advised.split(' ')),
+    /^The group continues\. Present nodes: 1, 2, 3; voters: 1, 2, 3 $/,
+  )
+  await untilHealthy()
+
+  is((await use(1, (client) => client.get('key')))?.value, 'mounted')
+  ok((await nextFencingToken(1)) > token)
   equal(crashes, [])
 })
 

@@ -102,8 +102,7 @@ export const faultsInVoters = {
   },
   'forgotten-voters-not-awaited': {
     rule: 'R5.41',
-    fault:
-      'The old voters continue without a majority of intact logs, although some have forgotten a change.',
+    fault: 'The old voters report lost data and advise `force`, although absent new voters have that data.',
     file: 'protocol/round/primary.ts',
     text: 'missing.length > 0 ? missing : absentListed(all)',
     becomes: 'missing',
@@ -113,7 +112,7 @@ export const faultsInVoters = {
     fault:
       'If all voters have lost their stores, the group continues the log of a standby without an operator.',
     file: 'protocol/round/primary.ts',
-    text: 'intact.length === 0',
-    becomes: 'false',
+    text: 'hasIntactVoter && isChosenByOperator(set, epoch)',
+    becomes: '!hasIntactVoter || isChosenByOperator(set, epoch)',
   },
 } satisfies Record<string, FaultyRule>

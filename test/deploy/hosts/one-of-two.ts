@@ -24,12 +24,12 @@ async function expectHealth(value: string): Promise<void> {
   await untilReady()
 }
 
+const moveDataAway = 'mv /var/lib/quorate/storage "$(mktemp -d /var/lib/quorate.old-XXXX)"'
+
 /** Resolves the problem `archived`, as docs/deploy.md describes. */
 async function discardArchive(id: number): Promise<void> {
   await untilOutput(id, 'quorate status', /^All nodes are ready.*has archived its data/s)
-  await host(id).run(`systemctl stop quorate
-    mv /var/lib/quorate/storage "$(mktemp -d /var/lib/quorate.old-XXXX)"
-    systemctl start quorate`)
+  await host(id).run(`systemctl stop quorate; ${moveDataAway}; systemctl start quorate`)
 }
 
 /** Host b stops. Host a confirms a value, loses power, and returns alone. Returns its status. */
@@ -122,6 +122,27 @@ test('a healthy group gives up a voter only after a confirmation, and the status
     /"(quorate force .*?)"/.exec(await untilOutput(1, 'quorate status', /node 1 cannot vote/)) ?? []
   await runSuggested(1, cure)
   await expectHealth('forced')
+})
+
+test('a failed disk is replaced without `force` while the other host keeps running', async () => {
+  await write(1, 'replaced')
+  await host(2).run(`systemctl kill --signal=KILL quorate; systemctl stop quorate; ${moveDataAway}`)
+  await host(2).run('systemctl start quorate')
+  await expectHealth('replaced')
+})
+
+test('if the host that stopped last loses its disk, both hosts wait, and name the command of pacemaker.md', async () => {
+  await host(1).run('systemctl stop quorate')
+  await write(2, 'only-on-b')
+  await host(2).run(`systemctl stop quorate; ${moveDataAway}`)
+
+  for (const id of [1, 2]) await host(id).run('systemctl start --no-block quorate')
+  for (const id of [1, 2]) {
+    await untilOutput(id, 'quorate status', /node 2 started without the group's data.*`quorate force --yes`/)
+  }
+
+  await runCase('accept-lost-disk')
+  await expectHealth('replaced')
 })
 
 test('without two_node, pacemaker.md gives one host a quorum, and the status says how to avoid that', async () => {

@@ -68,7 +68,18 @@ export type Obstacle =
    * ever acked (R2.2). If `missing` is empty, the quorum service of at least one voter does not report a quorum for
    * this ring (R5.21). Only the policy `votequorum` has `evidence`.
    */
-  | { readonly reason: 'no-quorum'; readonly missing: readonly number[]; readonly evidence?: Evidence }
+  | {
+      readonly reason: 'no-quorum'
+      readonly missing: readonly number[]
+      /** The voters that are present but not intact, if there are any. Their volumes may not be mounted. */
+      readonly withoutData?: readonly number[]
+      readonly evidence?: Evidence
+    }
+  /**
+   * Every voter is present, but these started without the group's data, and may have been the only ones with a
+   * committed entry (R5.20, R5.21). The group waits until the data is back, or an operator calls `force({})`.
+   */
+  | { readonly reason: 'lost-data'; readonly nodeids: readonly number[] }
   /** This node does not vote, and reaches too few of the voters. They may well have a quorum among themselves. */
   | { readonly reason: 'cut-off'; readonly missing: readonly number[] }
   /**
@@ -120,7 +131,7 @@ export type Notice =
   | { readonly notice: 'catching-up'; readonly from: Index; readonly to: Index; readonly bytes: number }
   /** The state was replaced by a donor's snapshot. */
   | { readonly notice: 'restored'; readonly index: Index }
-  /** An epoch was installed although fewer than a majority of the voters are intact (R5.20). */
+  /** The group continues the forced or restored log of the nodes in `intact`, which most voters lack (R5.20). */
   | { readonly notice: 'intact-minority'; readonly intact: readonly number[] }
   /** The coordinator ignores these nodes, because they cannot run the agreed versions (R5.33). */
   | ({ readonly notice: 'left-out' } & Unable)

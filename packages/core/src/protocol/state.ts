@@ -56,8 +56,8 @@ export interface PromiseState {
   lastDeliveryMs: number
   /** True once the INSTALL of this ballot has arrived, whether it lists this replica or not. */
   isInstalled: boolean
-  /** Keys (`memberKey`) of the members whose PROMISE of this ballot was delivered here (R5.10). */
-  readonly delivered: Set<string>
+  /** The PROMISEs of this ballot that were delivered here, by member key (R5.10). */
+  readonly delivered: Map<string, PrepareResponse>
   /** The highest epoch that a voter's PROMISE has shown (R5.33). */
   shownEpoch: Ballot | null
   /** The quorum notification that the PROMISE contains. */
@@ -66,7 +66,7 @@ export interface PromiseState {
   readonly earlyFetches: Map<string, { readonly from: Process; readonly request: Fetch }>
 }
 
-/** A PROMISE that a coordinator has received. */
+/** A PROMISE that was delivered here. */
 export interface PrepareResponse {
   readonly from: Process
   readonly promise: PromiseMessage
@@ -99,6 +99,9 @@ export interface RoundState {
   /** The operator's order that this round carries out, if any (R5.30). */
   readonly force: Force | null
 }
+
+/** The part of a round on which its outcome depends. */
+export type RoundResponses = Pick<RoundState, 'promises' | 'refusals' | 'force'>
 
 export interface ChangeState extends VoterChange {
   /** True once this replica has sent a joint INSTALL. Withdrawing the order may then no longer prevent the change. */

@@ -635,6 +635,7 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
    * Overrides the rules when a group cannot recover automatically, because
    *
    * - a majority of the voters is lost for good;
+   * - all voters run, but too many have lost their data (the obstacle `lost-data`). The order is then `{}`;
    * - some voters have never been started;
    * - only a lost node could tell which log is right;
    * - the group was forced in several places (`status.conflict`). `logOf` then chooses the side that continues.

@@ -211,7 +211,11 @@ testRule(test, forgotten, 'forgotten-voters-not-awaited', (protocol) => {
   for (const id of [2, 3]) ensemble.start(id, { voters: majority(1, 2, 3, 4, 5) })
   ensemble.view([1, 2, 3])
   ensemble.pass(5000)
-  assert.equal(ensemble.actor(1).state.obstacle, { reason: 'no-quorum', missing: [4, 5] })
+  assert.equal(ensemble.actor(1).state.obstacle, {
+    reason: 'no-quorum',
+    missing: [4, 5],
+    withoutData: [2, 3],
+  })
   assertAgree(ensemble, [1, 2, 3, 4, 5], '1 2 3 4 5', 'word')
 })
 

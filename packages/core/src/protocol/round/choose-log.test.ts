@@ -143,15 +143,13 @@ const majorities = [
 
 /** Whether all members of some majority can have acked `word`. */
 function mayBeCommitted(word: string, voters: readonly Voter[], participants: readonly boolean[]): boolean {
-  const everybody = voters.every(({ isHere }) => isHere)
   return majorities.some((majority) => {
     const members = majority.map((i) => voters[i] as Voter)
-    const unknown = members.filter(({ log }) => log === null).length
     const can = ({ log, possible }: Voter, i: number): boolean =>
       log === null
         ? participants[majority[i] as number] === true
         : log.startsWith(word) && possible >= word.length
-    return members.every(can) && (!everybody || unknown <= 1)
+    return members.every(can)
   })
 }
 
@@ -224,13 +222,13 @@ unlessSample(test)(
   },
 )
 
-test('if every voter is here, chooseLog assumes that a majority still has its store, even if that is wrong', () => {
+test('a voter that has lost its store may have acked anything, like one that is absent', () => {
   const five: VoterSet = { nodeids: [1, 2, 3, 4, 5], policy: 'majority' }
   const participants = five.nodeids.map(participantOf)
   const unacked = (log: string): Voter => ({ log, isHere: true, commit: 0, certain: 0, possible: 0 })
   const voters = [unacked('a'), unacked('bb'), blankVoter, blankVoter, blankVoter]
   const here = voters.map((voter, i) => promiseOf(i + 1, voter, participants))
-  assert.is(describe(chooseLog(five, here, here), words), 'bb')
+  assert.is(describe(chooseLog(five, here, here), words), '?1')
   const fewer = here.slice(0, 4)
   assert.is(describe(chooseLog(five, fewer, fewer), words), '?1')
 })
@@ -275,15 +273,16 @@ function withBlankMajority(protocol?: Protocol): Ensemble {
 }
 
 for (const fault of ['learners-commit-ignored', 'blank-commit-ignored'] as const) {
-  testRule(test, 'a commit that only a learner remembers is kept', fault, (protocol) => {
+  testRule(test, 'a forced round keeps a commit that only a learner remembers', fault, (protocol) => {
     const ensemble = withBlankMajority(protocol)
     ensemble.view([1, 2, 3, 4])
+    ensemble.pass(1000)
+    ensemble.force(3, {})
     ensemble.pass(1000)
     for (const id of [1, 2, 3, 4]) {
       assert.is(ensemble.words(id), 'word', `node ${id}`)
       assert.ok(ensemble.actor(id).state.active)
     }
-    assert.ok(ensemble.takeTranscript().includes('1! intact-minority'))
   })
 }
 
@@ -315,7 +314,7 @@ test('a voter that returns with an outdated disk does not count as intact', () =
   ensemble.start(3, {}, disk)
   ensemble.view([1, 3], [2])
   ensemble.pass(1000)
-  assert.equal(ensemble.actor(1).state.obstacle, { reason: 'no-quorum', missing: [2] })
+  assert.equal(ensemble.actor(1).state.obstacle, { reason: 'no-quorum', missing: [2], withoutData: [3] })
   ensemble.view([1, 2, 3])
   ensemble.pass(1000)
   for (const id of [1, 2, 3]) assert.is(ensemble.words(id), 'confirmed')

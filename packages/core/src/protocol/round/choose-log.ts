@@ -122,16 +122,12 @@ function mayBeQuorum(
   // did not count (R5.44, R5.45).
   const standbys = participants.filter(({ role }) => role === 'standby').map(({ nodeid }) => nodeid)
   const counted = ackers.filter((nodeid) => !standbys.includes(nodeid))
-  const everybodyIsHere = absentVoters(set, voters).length === 0
+
   return electorates(set).every((electorate) => {
     const count = (nodeids: readonly number[]): number =>
       electorate.filter((nodeid) => nodeids.includes(nodeid)).length
-    // If every voter is present, the unknown voters are those that lost their stores. Counting too many of them could
-    // make the choice ambiguous (R6.5), and the group would wait for data that will never come back. R6.4 therefore
-    // counts at most N − majority of them.
-    const unknownMax = electorate.length - (everybodyIsHere ? majorityOf(electorate) : 0)
     const needed = set.policy === 'majority' ? majorityOf(electorate) : voting.length
-    return count(counted) + Math.min(count(unknown), unknownMax) >= needed
+    return count(counted) + count(unknown) >= needed
   })
 }
 

@@ -8,7 +8,7 @@
 
 import { sameBallot } from '../../model/ballot.ts'
 import { beginning, type Participant, type Position, type ViewMember } from '../../model/entry.ts'
-import { allVoters, type GroupId, isQuorum, type VoterSet } from '../../model/group.ts'
+import type { GroupId, VoterSet } from '../../model/group.ts'
 import type { Member, Process } from '../../model/identity.ts'
 import { type AgreedVersions, noVersions } from '../../model/versions.ts'
 import type { Install, PromiseMessage, Refuse } from '../../wire/messages.ts'
@@ -17,23 +17,16 @@ import type { Force } from '../input.ts'
 import { notify, type Obstacle, reportObstacle, send } from '../output.ts'
 import { memberKey, type PrepareResponse, type RoundState, type State, type ViewState } from '../state.ts'
 import { ended, firstVoters, nextVoters } from './change.ts'
-import { absentVoters, chooseLog, shownChain } from './choose-log.ts'
+import { candidatesOf, chooseLog, shownChain } from './choose-log.ts'
 import { chooseTime } from './choose-time.ts'
 import { awaitsNeededNode, forcedBase, hasLapsed } from './force.ts'
 import { areSiblings, firstGeneration, forcedGeneration } from './generations.ts'
+import { explainFailedChoice, explainMissing, observeRound } from './obstacles.ts'
 import { type Attendance, attendanceOf, judgeView, roleIn, votersOf, votingIn } from './primary.ts'
 import { learnUncounted } from './refuse.ts'
 import { awaitsSiblings, explainSplit, isChoice, isSplit, mayInstallIfSplit } from './siblings.ts'
 import { chargeWait, isKeptByChange, mayWaitFor } from './slow-members.ts'
-import {
-  claimantsOf,
-  countable,
-  explainStrangers,
-  findStrangers,
-  groupOf,
-  isOutsider,
-  mayNeverHaveStarted,
-} from './strangers.ts'
+import { claimantsOf, countable, groupOf, isOutsider } from './strangers.ts'
 import { raiseCollectionTimeout } from './takeover.ts'
 import { nextVersions } from './upgrade.ts'
 import { agreedAt, canRun, commonNames, commonVersion, unableFor } from './versions.ts'
@@ -111,15 +104,20 @@ function needsJoiner(install: Install): boolean {
  */
 export function onPromise(state: State, from: Process, promise: PromiseMessage): void {
   state.highestBallotNumber = Math.max(state.highestBallotNumber, promise.ballot.number)
+  const response = { from, promise, atMs: state.nowMs }
+  const { round } = state
+  const isCoordinator = round !== null && sameBallot(round.ballot, promise.ballot)
+
   if (state.promise !== null && sameBallot(state.promise.ballot, promise.ballot)) {
-    state.promise.delivered.add(memberKey(from))
+    state.promise.delivered.set(memberKey(from), response)
     if (promise.isLeaving && promise.role === 'voter') state.leaving.set(from.nodeid, from.incarnation)
     chargeWait(state, state.promise, from)
     learnUncounted(state, state.promise, from, promise)
+    if (!isCoordinator) observeRound(state, state.promise)
   }
-  const { round } = state
-  if (round === null || !sameBallot(round.ballot, promise.ballot)) return
-  round.promises.set(memberKey(from), { from, promise, atMs: state.nowMs })
+  if (!isCoordinator) return
+
+  round.promises.set(memberKey(from), response)
   if (hasLapsed(state, round)) startRound(state)
   else if (round.install === null) decide(state)
   else if (mayCount(state, round, from)) startCausedRound(state, round.install)
@@ -237,46 +235,29 @@ function install(
   if (verdict.primary === 'no') {
     // Report nothing until this replica's own PROMISE has arrived, or the report would list this replica as missing, or
     // mistake its group for a new one.
-    if (round.promises.has(memberKey(state.self)))
-      reportObstacle(state, leftOut ?? explainSplit(state) ?? explainMissing(deciding, verdict.obstacle))
+    if (round.promises.has(memberKey(state.self))) {
+      reportObstacle(state, leftOut ?? explainSplit(state) ?? explainMissing(state, voters, verdict.obstacle))
+    }
     return
   }
-  const base = verdict.bootstrap ? beginning : chosenBase(state, attendance)
+
+  const isBootstrap = verdict.basis === 'bootstrap'
+  const base = isBootstrap ? beginning : chosenBase(state, attendance)
   if (base === null) return
+
   const able = ableAt(state, base, responses)
   // Decide again without the members that cannot run the agreed versions (R5.33).
   if (able.length < responses.length) {
     install(deciding, able, versionObstacle(agreedAt(base, responses), responses))
     return
   }
-  if (!verdict.isComplete) notify(state, { notice: 'intact-minority', intact: verdict.intact })
-  // Start a change of the voters only if the old voters are known to have every committed entry (R5.39).
-  const change = verdict.isComplete ? state.change : null
-  const next = verdict.bootstrap ? firstVoters(voters, state.votersMax) : nextVoters(attendance, change)
+
+  if (verdict.basis === 'operator') {
+    const intact = candidatesOf(attendance.all).map(({ nodeid }) => nodeid)
+    notify(state, { notice: 'intact-minority', intact })
+  }
+  const next = isBootstrap ? firstVoters(voters, state.votersMax) : nextVoters(attendance, state.change)
   installAt(deciding, markStandbys(attendance, responses), base, next)
-}
-
-/**
- * Refines the obstacle that the operator sees when voters are missing. Some of them may in fact be in the view, but as
- * strangers. The obstacle names those strangers if there can be no quorum without them, and otherwise names the voters
- * that are really absent.
- */
-function explainMissing({ state, voters }: Deciding, obstacle: Obstacle): Obstacle {
-  if (obstacle.reason !== 'no-quorum' && obstacle.reason !== 'bootstrap') return obstacle
-  const strangers = allVoters(voters).filter((nodeid) => findStrangers(state).has(nodeid))
-  const nodeids = obstacle.missing.filter((nodeid) => strangers.includes(nodeid))
-  const missing = obstacle.missing.filter((nodeid) => !strangers.includes(nodeid))
-  const others = allVoters(voters).filter((nodeid) => !nodeids.includes(nodeid))
-  const othersSuffice = obstacle.reason === 'no-quorum' && missing.length > 0 && isQuorum(voters, others)
-  if (nodeids.length > 0 && !othersSuffice) return explainStrangers(state, nodeids)
-  return missing.length > 0 && isBystander(state, voters)
-    ? { reason: 'cut-off', missing }
-    : { ...obstacle, missing }
-}
-
-/** Whether this replica belongs to a group in which its node does not vote. */
-function isBystander(state: State, voters: VoterSet): boolean {
-  return state.group !== null && !mayNeverHaveStarted(state) && !allVoters(voters).includes(state.self.nodeid)
 }
 
 /** Sends the INSTALL of a round that an operator forced, or reports why the order cannot be carried out (R5.30). */
@@ -340,13 +321,12 @@ function installAt(
 }
 
 /** Returns the end of the chosen log. If the PROMISEs allow no safe choice, reports why and returns `null`. */
-function chosenBase(state: State, { set, voters, all }: Attendance): Position | null {
+function chosenBase(state: State, attendance: Attendance): Position | null {
+  const { set, voters, all } = attendance
   const choice = chooseLog(set, voters, all)
-  const { choice: reason } = choice
-  if (reason === 'base') return choice.base
-  const { index } = choice
-  const missing = absentVoters(set, voters)
-  reportObstacle(state, reason === 'ambiguous' ? { reason, index, missing } : { reason, index })
+  if (choice.choice === 'base') return choice.base
+
+  reportObstacle(state, explainFailedChoice(attendance, choice))
   return null
 }
 

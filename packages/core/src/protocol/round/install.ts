@@ -99,7 +99,7 @@ function meetStranger(state: State, { group, participants }: Install): void {
 /**
  * Whether this replica accepts the INSTALL (R5.12). If not, it sends REFUSE where another round is needed (R5.13,
  * R5.14). Having received every participant's PROMISE matters because a member can miss a sender's first messages when
- * rings merge, but misses none after the first one that it receives (F2).
+ * rings merge, but misses none after the first one that it receives, until the ring breaks (F2).
  */
 function mayAccept(state: State, install: Install): boolean {
   const { ballot, participants } = install

@@ -85,7 +85,7 @@ test('policy majority: a view is primary exactly when R5.20 says so', () => {
     const everybody = !list.includes('absent')
     const isShown = list.includes('newest') || list.includes('older')
     const remember = list.filter((presence) => presence !== 'absent' && presence !== 'blank').length
-    const expected = everybody || (isShown && remember >= 2)
+    const expected = isShown ? remember >= 2 : everybody
     assert.is(primary, expected ? 'yes' : 'no', `${list}`)
   }
 })
@@ -97,7 +97,11 @@ test('a new group needs all voters, an answer of every member, and no sign of an
         const voters = list.flatMap((presence, i) => promised(i + 1, presence, []))
         const verdict = judgeView({ ...attendance('majority', [1, 2, 3], voters), silent, groupKnown })
         const expected = !list.includes('absent') && silent.length === 0 && !groupKnown
-        assert.is(verdict.primary === 'yes' && verdict.bootstrap, expected, `${list} ${silent} ${groupKnown}`)
+        assert.is(
+          verdict.primary === 'yes' && verdict.basis === 'bootstrap',
+          expected,
+          `${list} ${silent} ${groupKnown}`,
+        )
       }
     }
   }
@@ -147,10 +151,12 @@ function isPrimaryPair(pair: readonly VoterFacts[]): boolean {
   if (!here.every(({ quorate, ofThisRing }) => quorate && ofThisRing)) return false
   const remembering = here.filter(({ presence }) => presence === 'newest' || presence === 'older')
   if (remembering.length === 0) return here.length === 2
-  if (here.length === 2) return true
-  const [only] = here as [VoterFacts]
-  const { isLeaving, sawCommit, reportsFenced } = only
-  return !isLeaving && sawCommit && reportsFenced
+  const withStore = here.filter(({ presence }) => presence !== 'blank')
+  if (withStore.length === 2) return true
+
+  const [{ isLeaving, sawCommit, reportsFenced }] = remembering as [VoterFacts]
+  const isWitness = sawCommit && !isLeaving
+  return isWitness && (here.length === 2 || reportsFenced)
 }
 
 test('policy votequorum: a view is primary exactly when R5.21 says so', () => {
@@ -246,18 +252,18 @@ test('a single voter continues and commits after the other one was fenced', () =
   assert.not(ensemble.takeTranscript().some((line) => line.includes('intact-minority')))
 })
 
-test('the coordinator reports that the only voter with the latest entries has lost its store', () => {
+test('the group waits if the only voter with the latest entries has lost its store', () => {
   const ensemble = pair()
   continueAlone(ensemble)
   ensemble.restartBlank(1)
   ensemble.start(2, {}, ensemble.crash(2))
   ensemble.takeTranscript()
   reunite(ensemble)
-  assert.is(ensemble.words(1), 'both')
-  assert.ok(ensemble.takeTranscript().includes('1! intact-minority'))
+  assert.not(isPrimary(ensemble, 2))
+  assert.equal(ensemble.actor(2).state.obstacle, { reason: 'lost-data', nodeids: [1] })
 })
 
-test('the coordinator reports the lost store even if most voters have theirs', () => {
+test('the group waits for the lost store even if most voters have theirs', () => {
   const three = { nodeids: [1, 2, 3], policy: 'votequorum' } as const
   const ensemble = Ensemble.started({ voters: three }, 1, 2, 3)
   ensemble.view([1, 2, 3])
@@ -277,8 +283,8 @@ test('the coordinator reports the lost store even if most voters have theirs', (
   ensemble.view([1, 2, 3])
   ensemble.quorum([1, 2, 3], true)
   ensemble.pass(1000)
-  assert.is(ensemble.words(1), 'all')
-  assert.ok(ensemble.takeTranscript().includes('1! intact-minority'))
+  assert.not(isPrimary(ensemble, 2))
+  assert.equal(ensemble.actor(2).state.obstacle, { reason: 'lost-data', nodeids: [1] })
 })
 
 test('the coordinator reports nothing if a fenced voter returns with a new disk', () => {

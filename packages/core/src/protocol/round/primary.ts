@@ -2,7 +2,9 @@
 
 import {
   allVoters,
+  electorates,
   type GroupId,
+  isMajority,
   isQuorum,
   roleUnder,
   sameGroup,
@@ -11,9 +13,10 @@ import {
   type VoterSet,
 } from '../../model/group.ts'
 import { type RingId, type Role, sameRing } from '../../model/identity.ts'
+import type { EpochRecord } from '../../model/storage-record.ts'
 import type { PromiseMessage } from '../../wire/messages.ts'
 import type { Obstacle } from '../output.ts'
-import { memberKey, type PrepareResponse, type RoundState, type State, type ViewState } from '../state.ts'
+import { memberKey, type PrepareResponse, type RoundResponses, type State, type ViewState } from '../state.ts'
 import { absentVoters, candidatesOf, highestEpoch, isIntact, type Promised } from './choose-log.ts'
 import { mayNeverHaveStarted, namesGroup } from './strangers.ts'
 import { findEvidence, nobodyElseGoesOn } from './votequorum.ts'
@@ -49,7 +52,7 @@ export function votersOf(
 
 /** @param responses responses of the members that count */
 export function attendanceOf(
-  round: RoundState,
+  round: RoundResponses,
   view: ViewState,
   voters: VoterSet,
   responses: readonly PrepareResponse[],
@@ -84,43 +87,88 @@ function showsGroup(promise: PromiseMessage, { nodeids }: VoterSet): boolean {
   )
 }
 
+/**
+ * Why a primary view may trust its logs.
+ *
+ * - `bootstrap`: the group is new, so nothing was ever committed.
+ * - `complete`: every committed entry is in one of the logs.
+ * - `operator`: too few voters are intact to show that, but an operator has forced or restored the log.
+ */
+type Basis = 'bootstrap' | 'complete' | 'operator'
+
 type Primary =
-  | {
-      readonly primary: 'yes'
-      readonly bootstrap: boolean
-      readonly intact: readonly number[]
-      /** False if committed entries may have been lost. The view is primary anyway, because all voters are present. */
-      readonly isComplete: boolean
-    }
+  | { readonly primary: 'yes'; readonly basis: Basis }
   | { readonly primary: 'no'; readonly obstacle: Obstacle }
+
+const yes = (basis: Basis): Primary => ({ primary: 'yes', basis })
+
+const no = (obstacle: Obstacle): Primary => ({ primary: 'no', obstacle })
 
 /** Decides whether the view is primary (R5.20, R5.21). */
 export function judgeView(attendance: Attendance): Primary {
   const { set, voters, all } = attendance
   const epoch = highestEpoch(candidatesOf(all))
   const missing = absentVoters(set, voters)
-  const allowed = set.policy === 'majority' || servicesAgree(attendance)
-  const noQuorum = (missing: readonly number[]): Primary => {
-    const hasEvidence = set.policy === 'votequorum' && epoch !== undefined && missing.length > 0
-    return no({
-      reason: 'no-quorum',
-      missing,
-      ...(hasEvidence && { evidence: findEvidence(attendance, epoch, missing) }),
-    })
-  }
-  // A blank voter that waits for the others must not report a lost quorum, which would invite `force`.
-  const awaitsStart = epoch === undefined && missing.length > 0
-  if (!allowed) return awaitsStart ? no({ reason: 'bootstrap', missing }) : noQuorum(missing)
   if (epoch === undefined) return bootstrap(attendance, missing)
-  const intact = voters.filter((voter) => isIntact(voter, epoch)).map(({ nodeid }) => nodeid)
+  if (lacksCorosyncQuorum(attendance)) return noQuorum(attendance, epoch, missing)
+
+  const intact = intactVoters(attendance, epoch)
   const enough = set.policy === 'majority' ? isQuorum(set, intact) : nobodyElseGoesOn(attendance, epoch)
-  if (!enough) {
-    const awaited = missing.length > 0 ? missing : absentListed(all)
-    if (awaited.length > 0) return noQuorum(awaited)
-    // Only a standby has a log, which may be very old. An operator must decide.
-    if (intact.length === 0) return no({ reason: 'bootstrap', missing: [] })
-  }
-  return { primary: 'yes', bootstrap: false, intact, isComplete: enough }
+  if (enough) return yes('complete')
+
+  const awaited = missing.length > 0 ? missing : absentListed(all)
+  if (awaited.length > 0) return noQuorum(attendance, epoch, awaited)
+
+  return judgeLostData(attendance, epoch)
+}
+
+/**
+ * Decides about a view in which every voter is present, but too few are intact for the ordinary rule. If the voters
+ * without data could have committed an entry on their own, the group waits. Their volumes may merely be unmounted, and
+ * continuing would silently undo confirmed commands, for example by granting a lock for a second time.
+ */
+function judgeLostData(attendance: Attendance, epoch: EpochRecord): Primary {
+  const { set } = attendance
+  const lost = votersWithoutData(attendance, epoch)
+  const waiting = no({ reason: 'lost-data', nodeids: lost })
+
+  // With this policy, even a single voter may have continued alone (R5.21).
+  if (set.policy === 'votequorum') return waiting
+
+  // Exactly half of the voters, such as one of two, cannot have committed anything without the other half.
+  const mayLackEntries = electorates(set).some((electorate) => isMajority(electorate, lost))
+  if (!mayLackEntries) return yes('complete')
+
+  const hasIntactVoter = lost.length < allVoters(set).length
+  return hasIntactVoter && isChosenByOperator(set, epoch) ? yes('operator') : waiting
+}
+
+/** Only a forced round or a restore creates an epoch whose participants are no quorum (R5.30, R5.35). */
+function isChosenByOperator(set: VoterSet, { participants }: EpochRecord): boolean {
+  const voting = participants.filter(({ role }) => role === 'voter').map(({ nodeid }) => nodeid)
+  return !isQuorum(set, voting)
+}
+
+/** Returns the nodes of the present voters that remember all their acks (R2.2). */
+function intactVoters({ voters }: Attendance, epoch: EpochRecord): number[] {
+  return voters.filter((voter) => isIntact(voter, epoch)).map(({ nodeid }) => nodeid)
+}
+
+function votersWithoutData(attendance: Attendance, epoch: EpochRecord): number[] {
+  const intact = intactVoters(attendance, epoch)
+  return attendance.voters.map(({ nodeid }) => nodeid).filter((nodeid) => !intact.includes(nodeid))
+}
+
+function noQuorum(attendance: Attendance, epoch: EpochRecord, missing: readonly number[]): Primary {
+  if (missing.length === 0) return no({ reason: 'no-quorum', missing })
+
+  const withoutData = votersWithoutData(attendance, epoch)
+  return no({
+    reason: 'no-quorum',
+    missing,
+    ...(withoutData.length > 0 && { withoutData }),
+    ...(attendance.set.policy === 'votequorum' && { evidence: findEvidence(attendance, epoch, missing) }),
+  })
 }
 
 /**
@@ -133,21 +181,28 @@ function absentListed(all: readonly Promised[]): number[] {
   return listed.filter((nodeid) => !present.includes(nodeid))
 }
 
-const no = (obstacle: Obstacle): Primary => ({ primary: 'no', obstacle })
-
 /** Decides whether a new group may start (R5.23). */
-function bootstrap({ set, voters, silent, groupKnown }: Attendance, missing: readonly number[]): Primary {
+function bootstrap(attendance: Attendance, missing: readonly number[]): Primary {
+  const { set, voters, silent, groupKnown } = attendance
+
+  // A blank voter that waits for the others must not report a lost quorum, which would invite `force`.
   if (missing.length > 0) return no({ reason: 'bootstrap', missing })
+  if (lacksCorosyncQuorum(attendance)) return no({ reason: 'no-quorum', missing: [] })
   if (silent.length > 0) return no({ reason: 'bootstrap', missing: silent })
   if (groupKnown) return no({ reason: 'bootstrap', missing: [] })
+
   // The standby of an ignored group names that group's voters, and not its configuration (R5.26).
   const dissenting = voters.filter(
     ({ promise }) => !mayNeverHaveStarted(promise) && !sameVoters(promise.voters, set),
   )
-  if (dissenting.length > 0)
+  if (dissenting.length > 0) {
     return no({ reason: 'strangers', nodeids: dissenting.map(({ nodeid }) => nodeid), data: 'none' })
-  return { primary: 'yes', bootstrap: true, intact: [], isComplete: true }
+  }
+  return yes('bootstrap')
 }
+
+const lacksCorosyncQuorum = (attendance: Attendance): boolean =>
+  attendance.set.policy === 'votequorum' && !servicesAgree(attendance)
 
 /** Whether condition 1 of R5.21 holds. */
 function servicesAgree({ voters, ring }: Attendance): boolean {

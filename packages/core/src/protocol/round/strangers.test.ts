@@ -402,8 +402,9 @@ test('of two groups that never began, a forced round continues the one whose log
   ensemble.pass(500)
   const { random } = ensemble.actor(4).state.group as GroupId
   ensemble.force(1, { missing: [3] })
-  ensemble.pass(2000)
+  ensemble.deliver()
   assert.is(ensemble.actor(1).state.obstacle?.reason, 'groups')
+  ensemble.pass(2000)
   ensemble.force(1, { missing: [3], logOf: 4 })
   ensemble.pass(2000)
   for (const id of [1, 2, 4, 5]) {

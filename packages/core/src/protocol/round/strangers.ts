@@ -12,7 +12,7 @@ import {
   type Claim,
   memberKey,
   type PrepareResponse,
-  type RoundState,
+  type RoundResponses,
   type State,
   type ViewState,
 } from '../state.ts'
@@ -101,14 +101,14 @@ export function mayNeverHaveStarted({ role, storeId, blank, certain, epoch }: St
 }
 
 /** Returns the number of processes that claim the vote of a node (R5.29). */
-export function claimantsOf({ promises }: RoundState, nodeid: number): number {
+export function claimantsOf({ promises }: RoundResponses, nodeid: number): number {
   return [...promises.values()].filter(
     ({ from, promise }) => from.nodeid === nodeid && promise.role !== 'learner',
   ).length
 }
 
 /** Returns the responses that count. The members' versions are checked later, once the log is chosen (R5.33). */
-export function countable(state: State, round: RoundState, { members }: ViewState): PrepareResponse[] {
+export function countable(state: State, round: RoundResponses, { members }: ViewState): PrepareResponse[] {
   const responses = members.flatMap((member) => round.promises.get(memberKey(member)) ?? [])
   const ours = ofStarted(responses.filter(({ promise }) => !isOutsider(state, promise, isChoice(round))))
   const isDoubled = ({ from, promise }: PrepareResponse): boolean =>
@@ -132,7 +132,7 @@ function ofStarted(responses: readonly PrepareResponse[]): readonly PrepareRespo
 /** Treats members of a generation that is given up as blank, unless the operator has chosen their log (R5.31, R5.53). */
 function inLatestGeneration(
   state: State,
-  round: RoundState,
+  round: RoundResponses,
   responses: readonly PrepareResponse[],
 ): PrepareResponse[] {
   const chosen = findChosen(round, responses)
@@ -165,7 +165,7 @@ const nothing = {
 }
 
 /** Returns the claim of the node whose log the operator has chosen. The process with its vote speaks for it. */
-function findChosen({ force }: RoundState, responses: readonly PrepareResponse[]): Claim | undefined {
+function findChosen({ force }: RoundResponses, responses: readonly PrepareResponse[]): Claim | undefined {
   const ofNode = responses.filter(({ from }) => from.nodeid === force?.logOf).map(({ promise }) => promise)
   return ofNode.find(({ role }) => role !== 'learner') ?? ofNode[0]
 }
@@ -186,7 +186,7 @@ function latestClaim(
  */
 export function groupOf(
   state: State,
-  round: RoundState,
+  round: RoundResponses,
   responses: readonly PrepareResponse[],
 ): GroupId | null | 'two' {
   const chosen = findChosen(round, responses)

@@ -82,9 +82,8 @@ export function markStandbys(
 ): readonly PrepareResponse[] {
   if (attendance.set.policy !== 'votequorum') return responses
   const epoch = highestEpoch(candidatesOf(attendance.all))
-  // After a restore, or the loss of a store, only the presence of the other voters makes the view primary.
-  if (epoch === undefined || votersIn(epoch).length === 0 || !nobodyElseGoesOn(attendance, epoch))
-    return responses
+  // In a new or restored group, only the presence of the other voters makes the view primary.
+  if (epoch === undefined || votersIn(epoch).length === 0) return responses
   const mayHandOver = hasWitness(attendance, epoch)
   return responses.map((response) => {
     const { isLeaving } = response.promise

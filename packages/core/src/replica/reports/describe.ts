@@ -7,6 +7,8 @@ import type { Warning } from './warnings.ts'
 /** The names of the commands that a hint may advise. */
 interface Commands {
   readonly force: string
+  /** Continues with the best remaining log, while all voters are present. */
+  readonly acceptLoss: string
   /** Reports that the replica on a node has stopped. */
   fenced(nodeid: number): string
   choose(nodeid: number): string
@@ -96,12 +98,29 @@ const evidenceTexts: {
     startOrForce(nodeids, force),
 }
 
+const checkMounts = (nodeids: readonly number[]): string =>
+  `check that the right data directory is mounted on ${nodes(nodeids)}, and restart ${them(nodeids)}`
+
+function describeNoQuorum(
+  { missing, withoutData, evidence }: Extract<Obstacle, { reason: 'no-quorum' }>,
+  commands: Commands,
+): string {
+  if (missing.length === 0) return 'the quorum service reports no quorum: see corosync-quorumtool -s'
+
+  const description =
+    evidence === undefined
+      ? `${cutOff(missing)}: ${startOrForce(missing, commands.force)}`
+      : evidenceTexts[evidence.data](missing, evidence.nodeids, commands)
+  if (withoutData === undefined) return description
+  return `${description}. Before that, ${checkMounts(withoutData)}, because the group's data is missing there`
+}
+
 const obstacleTexts: ObstacleTexts = {
-  'no-quorum': ({ missing, evidence }, commands) => {
-    if (missing.length === 0) return 'the quorum service reports no quorum: see corosync-quorumtool -s'
-    if (evidence !== undefined) return evidenceTexts[evidence.data](missing, evidence.nodeids, commands)
-    return `${cutOff(missing)}: ${startOrForce(missing, commands.force)}`
-  },
+  'no-quorum': describeNoQuorum,
+  'lost-data': ({ nodeids }, { acceptLoss }) =>
+    `${nodes(nodeids)} started without the group's data, and may have had the only copy of confirmed changes: ` +
+    `first ${checkMounts(nodeids)}. Only if that data is lost for good, give up those changes with ${acceptLoss} ` +
+    'on a node that still has data',
   'cut-off': ({ missing }) =>
     `this node does not vote, and does not reach ${nodes(missing)}: check the group on a voter's node, and restore the ` +
     'network. If this node was removed from the cluster, stop its replica',
@@ -150,12 +169,14 @@ export function describeObstacle(obstacle: Obstacle, cli?: string): string {
     cli === undefined
       ? {
           force: 'replica.force',
+          acceptLoss: 'replica.force({})',
           fenced: (nodeid) => `replica.reportFenced(${nodeid})`,
           choose: (nodeid) => `replica.force({ logOf: ${nodeid} })`,
           fencedHost: (nodeid) => `reportFenced(${nodeid}) of each replica`,
         }
       : {
           force: `\`${cli} force --help\``,
+          acceptLoss: `\`${cli} force --yes\``,
           fenced: (nodeid) => `\`${cli} fenced ${nodeid}\``,
           choose: (nodeid) => `\`${cli} force --log-of ${nodeid} --yes\``,
           fencedHost: (nodeid) => `\`${cli} fenced --all ${nodeid}\``,
@@ -174,7 +195,8 @@ const impureReducer =
 
 const warningTexts: WarningTexts = {
   'intact-minority': ({ intact }) =>
-    `Voters have lost their state, perhaps with entries that nobody else had. The group continues with the state of ${nodes(intact)}. Check that nothing is missing.`,
+    `The group continues with the forced or restored data of ${nodes(intact)}, which most voters do not have. This is ` +
+    'expected right after a force or a restore. Anything that the other voters confirmed in the meantime is lost.',
   'left-out': (unable) => `A member is left out of the group, because ${describeUnable(unable)}.`,
   'upgrade-blocked': ({ needed, nodeids, names = { added: [], removed: [] } }) =>
     `The group keeps its version, because the definition of machine version ${needed.machine} on ${nodes(nodeids)} ` +

@@ -165,6 +165,12 @@ test('empty nodes get the accepted history, also if a snapshot has results of th
     group.open(1, dearer, { acceptHistory: first.status.applied }),
     ...[2, 3].map((nodeid) => group.open(nodeid, dearer, { storage: undefined })),
   ])
+
+  const [chosen] = reopened
+  await waitUntil(() => chosen.status.obstacle?.reason === 'lost-data', 'the group waits for its operator')
+  chosen.force({})
+  await Promise.all(reopened.map((replica) => replica.ready()))
+
   assert.equal(
     await Promise.all(reopened.map((replica) => replica.read(({ cash }) => cash))),
     [420, 420, 420],

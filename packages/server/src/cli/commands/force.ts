@@ -31,6 +31,9 @@ directory before it returns.
 The node first asks the missing nodes. It stops if one has a majority, or responds but cannot be verified.
 It names those that it could not ask: their silence proves nothing.
 
+If all voters run, but some started without their data, first check that their data directories are mounted.
+If the data is lost for good, "${cli} force --yes" continues with the best log that is left.
+
 If the group was forced separately on several nodes, each side keeps its data, and "${cli} status" reports
 this when they meet. Choose one: on a node of that side, name this node with --log-of, and add --yes.
 
@@ -56,7 +59,7 @@ export function forceCommand(cli: Command, shell: Shell): void {
     .option('--split', 'do not ask the missing nodes. If they have a majority, there are then two groups')
     .option(
       '--yes',
-      'confirm an order to a group that works, or one that chooses a side or drops a voter with votequorum',
+      'accept lost data, or confirm an order to a group that works, or one that chooses a side or drops a voter with votequorum',
     )
     .option('--json', 'print the response of the node as JSON')
     .addOption(
@@ -66,8 +69,12 @@ export function forceCommand(cli: Command, shell: Shell): void {
     )
     .addHelpText('after', notes(shell.name))
     .action(async ({ missing, voters, logOf, split, yes, operator, json: asJson }) => {
-      if (missing === undefined && voters === undefined && logOf === undefined)
-        throw new UsageError('Name the lost nodes with --missing.')
+      if (missing === undefined && voters === undefined && logOf === undefined && !yes) {
+        throw new UsageError(
+          'Name the lost nodes with --missing. If all nodes run but data is lost, give --yes.',
+        )
+      }
+
       using _ = announceWait(shell, () => 'the remaining nodes to carry out the order')
       const response = await send(operator, { missing, voters, logOf, split, yes }, shell)
       for (const warning of response.warnings) shell.problem(plain(`Warning: ${warning}`))
