@@ -272,6 +272,8 @@ export const replicaEventKinds = [
   'obstacle: cut-off',
   'obstacle: bootstrap',
   'obstacle: ambiguous',
+  'obstacle: lost-data',
+  'data may be lost: waits for the operator',
   'log ambiguous although all voters are present: waits for the operator',
   'all voters blank, but another replica knows the group: waits for the operator',
   'installed with fewer than a majority of intact logs',

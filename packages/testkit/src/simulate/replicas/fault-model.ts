@@ -29,11 +29,19 @@ const isBefore = (a: Epoch, b: Epoch): boolean =>
   (compareBallots(a.generation, b.generation) || compareBallots(a.ballot, b.ballot)) < 0
 
 /**
- * Permits the loss of a store only if the protocol must survive it (docs/protocol/invariants.md). A majority of the
- * voters must keep the group's data, and the others may be blank. During a change, this holds for the old voters and
- * for the new ones. With the policy `votequorum`, no voter may lose its data: a single voter can continue the group,
- * and then only its store has the latest entries.
+ * The losses of stores that a run permits.
+ *
+ * - `survivable`: those from which the group must recover automatically (docs/protocol/invariants.md). A majority of
+ *   the voters keeps the group's data. With the policy `votequorum`, all voters keep it, because a single voter can
+ *   continue the group, and then only its store has the latest entries.
+ * - `all-but-one`: one voter keeps its store, however old that is. The group may then have to wait for its operator,
+ *   but must not lose a committed entry on its own.
+ *
+ * During a change, the limit holds for the old voters and for the new ones.
  */
+export type LossLimit = 'survivable' | 'all-but-one'
+
+/** Keeps track of the voters that have the group's data. */
 export class FaultModel {
   /** The last epoch that has committed an entry, and all later ones. The group may continue any of them. */
   #epochs: Epoch[]
@@ -42,6 +50,8 @@ export class FaultModel {
   /** The latest generation. A voter with an earlier one counts as blank, because an operator has given up its data. */
   #latest = noBallot
   #hasArchived = false
+  /** True once a loss was not `survivable`. */
+  hasLostTooMany = false
 
   constructor(voters: VoterSet) {
     this.#epochs = [{ generation: noBallot, ballot: noBallot, voters }]
@@ -53,9 +63,9 @@ export class FaultModel {
   }
 
   /** Returns whether the node may lose its store now. */
-  mayLose(nodeid: number): boolean {
+  mayLose(nodeid: number, limit: LossLimit): boolean {
     return this.#epochs.every(({ voters }) =>
-      electorates(voters).every((electorate) => this.#survives(electorate, voters, nodeid)),
+      electorates(voters).every((electorate) => this.#staysWithin(limit, electorate, voters, nodeid)),
     )
   }
 
@@ -71,10 +81,11 @@ export class FaultModel {
 
   archived(nodeid: number): void {
     this.#hasArchived = true
-    this.lost(nodeid)
+    this.#remembered.delete(nodeid)
   }
 
   lost(nodeid: number): void {
+    if (!this.mayLose(nodeid, 'survivable')) this.hasLostTooMany = true
     this.#remembered.delete(nodeid)
   }
 
@@ -84,12 +95,18 @@ export class FaultModel {
     this.#remembered.set(nodeid, generation)
   }
 
-  #survives(electorate: readonly number[], { policy }: VoterSet, nodeid: number): boolean {
+  #staysWithin(
+    limit: LossLimit,
+    electorate: readonly number[],
+    { policy }: VoterSet,
+    nodeid: number,
+  ): boolean {
     const keeping = electorate.filter((each) => !this.#isBlank(each))
     // If all voters have archived their state, the only copy may be that of a learner.
     if (this.#hasArchived && keeping.length === 0) return false
     if (!keeping.includes(nodeid)) return true
     const others = keeping.filter((each) => each !== nodeid)
+    if (limit === 'all-but-one') return others.length > 0
     return policy === 'majority' && isMajority(electorate, others)
   }
 

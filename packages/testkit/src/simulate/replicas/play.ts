@@ -7,6 +7,7 @@ import type { FaultPlan } from '../world/fault-plan.ts'
 import type { Statistics } from '../world/statistics.ts'
 import type { ReplicaEventKind } from './census.ts'
 import { manage, stopLeaving } from './cluster-manager.ts'
+import type { LossLimit } from './fault-model.ts'
 import { Group, type Workload } from './group.ts'
 import { changeVoters, forceApart, forceInHaste, strikeDuringChange, tune } from './operators.ts'
 import { calmStepsMax, Progress } from './progress.ts'
@@ -81,7 +82,7 @@ export function play(options: PlayOptions): Played {
       if (group.workload.mayUpgrade?.('faults') ?? true)
         group.programs.replaceSome(random.oneIn(2) ? setting.voters.nodeids : [...replicas.keys()], random)
     },
-    mayLose: (nodeid) => group.faultModel.mayLose(nodeid),
+    mayLose: (nodeid) => group.faultModel.mayLose(nodeid, chooseLossLimit(group)),
     storeLost: (nodeid) => group.faultModel.lost(nodeid),
     step: () => {
       strikeDuringChange(group)
@@ -98,6 +99,14 @@ export function play(options: PlayOptions): Played {
     version: Math.max(0, ...[...replicas.values()].map(({ loop }) => loop.replicated.versions.machine)),
     events: group.census.statistics,
   }
+}
+
+/**
+ * After a forced round, the protocol does not notice every loss of a majority (R5.20). And the restarts of the calm
+ * phase stand for an operator's careful upgrade.
+ */
+function chooseLossLimit({ setting, hasForced, world }: Group): LossLimit {
+  return setting.losesMajority && !hasForced && !world.environment.calm ? 'all-but-one' : 'survivable'
 }
 
 function isQuorate({ voters, quorate }: Setting, nodeids: readonly number[]): boolean {

@@ -97,10 +97,16 @@ export class Progress {
     if (view === null || obstacle === null) return false
     const missing = 'missing' in obstacle ? obstacle.missing : []
     if (missing.some((nodeid) => !isStranger(this.#group, nodeid))) return false
-    const { census, hasForced, invariants } = this.#group
+    const { census, faultModel, hasForced, invariants } = this.#group
     if (obstacle.reason === 'ambiguous') {
       census.count('log ambiguous although all voters are present: waits for the operator')
       return true
+    }
+    if (obstacle.reason === 'lost-data') {
+      // A group that has only had survivable losses must heal automatically, or the run fails (I7).
+      const isJustified = faultModel.hasLostTooMany || hasForced || !invariants.generations.hasCommits
+      if (isJustified) census.count('data may be lost: waits for the operator')
+      return isJustified
     }
     if (obstacle.reason !== 'bootstrap' && obstacle.reason !== 'groups') return false
     // The cause may be a stranger: a node with a wrong configuration. So all strangers are corrected first.

@@ -24,7 +24,6 @@ const rare: readonly ReplicaEventKind[] = [
   'obstacle: ambiguous',
   'log ambiguous although all voters are present: waits for the operator',
   'all voters blank, but another replica knows the group: waits for the operator',
-  'operator removes an obstacle',
   'build too old for its storage',
   'committed entries given up by force',
   'installed with fewer than a majority of intact logs',

@@ -27,10 +27,13 @@ export interface ProtocolRunOptions extends SeedOptions, SettingChoice {}
 
 /** Plays one run of the protocol. Equal options give equal runs, on every version of Node. */
 export function playProtocol(options: ProtocolRunOptions): Played {
+  const setting = drawSetting(options.seed, options)
   return play({
     ...options,
     machine: testMachine,
-    setting: drawSetting(options.seed, options),
+    setting,
+    // At the ordinary rate, a lost disk is nearly always refilled before the next one is lost.
+    faults: setting.losesMajority ? { diskLossOneIn: 2 } : {},
     workload: (group) => new TestWorkload(group, options.seed),
   })
 }

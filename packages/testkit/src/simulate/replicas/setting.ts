@@ -17,6 +17,8 @@ export interface Setting extends ReplicaBounds {
   /** True if an operator changes the voters at random. */
   readonly changes: boolean
   readonly disks: boolean
+  /** True if the run may lose more stores than the protocol can survive. The group must then wait for its operator. */
+  readonly losesMajority: boolean
   /** Voters that make a ring quorate: more than half of them, or any one, as with corosync's `two_node`. */
   readonly quorate: 'majority' | 'any'
   /** When an operator forces a round: never, only if the replicas cannot decide, or also without need. */
@@ -32,7 +34,15 @@ export interface Setting extends ReplicaBounds {
 
 type Chosen = Pick<
   Setting,
-  'standbys' | 'changes' | 'learners' | 'disks' | 'steps' | 'operator' | 'upgrade' | 'strangers'
+  | 'standbys'
+  | 'changes'
+  | 'learners'
+  | 'disks'
+  | 'losesMajority'
+  | 'steps'
+  | 'operator'
+  | 'upgrade'
+  | 'strangers'
 > & {
   /** Number of voters. Their node ids start at 1. */
   readonly nodes: number
@@ -48,6 +58,7 @@ const learnerCounts = [0, 1, 1, 2]
 const votequorumOneIn = 8
 const twoNodesOneIn = 2
 const withoutDisksOneIn = 3
+const losesMajorityOneIn = 4
 const hastyOneIn = 4
 const upgradeOneIn = 4
 const strangerCounts = [0, 0, 0, 0, 1, 2]
@@ -88,6 +99,7 @@ export function drawSetting(seed: number, choice: SettingChoice = {}): Setting {
     operator: choice.operator ?? (random.oneIn(hastyOneIn) ? 'hasty' : 'asked'),
     upgrade: choice.upgrade ?? random.oneIn(upgradeOneIn),
     strangers: choice.strangers ?? random.pick(strangerCounts),
+    losesMajority: choice.losesMajority ?? random.oneIn(losesMajorityOneIn),
     steps: choice.steps ?? defaultSteps,
   }
   // Without disks, one or two voters cannot be upgraded: each restart would lose the majority of the stores.

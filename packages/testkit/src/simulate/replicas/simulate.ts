@@ -171,7 +171,7 @@ function playOnce(
   const played = play({
     machine,
     seed,
-    setting: drawSetting(seed, { nodes, learners, disks, steps, ...fixed }),
+    setting: drawSetting(seed, { nodes, learners, disks, steps, losesMajority: false, ...fixed }),
     plan,
     workload: (group) => {
       clients = new ClientsWorkload(group, options, transcribe?.(group))
