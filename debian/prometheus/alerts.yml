@@ -33,7 +33,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} is not part of a majority, and commits nothing."
-          hint: Run "quorate status" on this host. Start the nodes that it names, or restore the network to them.
+          hint: Run "quorate status" on this host. Usually, you must start the nodes that it names, or restore the network.
 
       - alert: QuorateCatchUpSlow
         expr: quorate_catching_up == 1
@@ -92,12 +92,21 @@ groups:
           summary: The nodes have different states, and no majority tells which is right.
           hint: '"quorate status" names the nodes and the entries. Back up each node before you restart any.'
 
+      # The group never recovers from this on its own.
+      - alert: QuorateDataMissing
+        expr: max without (instance, node) (quorate_problems{code="lost-data"}) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: Voters have started without their data, and the group waits so that it loses no confirmed change.
+          hint: '"quorate status" names the nodes. Check that their data directories are mounted before you force the group.'
+
       - alert: QuorateEntriesMayBeLost
         expr: increase(quorate_warnings_total{notice=~"intact-minority|archived"}[1h]) > 0
         labels:
           severity: warning
         annotations:
-          summary: The group has continued without the log of some nodes, after lost disks or "quorate force".
+          summary: The group has continued without the log of some nodes, after a restore or "quorate force".
           hint: 'See "quorate events" on {{ $labels.instance }}, and check that no data is missing.'
 
   - name: quorate-services
@@ -172,7 +181,7 @@ groups:
       - alert: QuorateCriticalProblem
         expr: >-
           max without (instance) (quorate_problems{
-            critical="true", code!~"silent|no-quorum|catching-up|states-differ"
+            critical="true", code!~"silent|no-quorum|catching-up|states-differ|lost-data"
           }) > 0
         for: 5m
         labels:

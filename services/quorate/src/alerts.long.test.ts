@@ -214,16 +214,33 @@ testIncident(
   ['QuorateLinkDown'],
 )
 
-testIncident(
-  'two voters that lose their state',
-  async (nodes) => {
-    const resumed = nodes.node(1).replica.once('primary')
-    await Promise.all([nodes.crash(2), nodes.crash(3)])
-    await Promise.all([nodes.restart(2), nodes.restart(3), resumed])
-  },
-  '',
-  ['QuorateEntriesMayBeLost'],
-)
+const withoutDisks = { optionsOf: () => ({ storage: undefined }) }
+
+test('two voters that lose their state: QuorateDataMissing, QuorateNoQuorum', async () => {
+  await using nodes = await openNodes(withoutDisks)
+  const before = await scrapeAll(nodes)
+
+  await Promise.all([nodes.crash(2), nodes.crash(3)])
+  await Promise.all([nodes.restart(2), nodes.restart(3)])
+
+  const during = await scrapeAll(nodes, 'lost-data lost-data lost-data')
+  await expectAlerts([hold(before, 5), hold(during)], ['QuorateDataMissing', 'QuorateNoQuorum'])
+})
+
+test('empty voters that join a forced node: QuorateEntriesMayBeLost', async () => {
+  await using nodes = await openNodes(withoutDisks)
+  const before = await scrapeAll(nodes)
+  const { replica } = nodes.node(1)
+  const { generation } = replica.status
+
+  await Promise.all([nodes.crash(2), nodes.crash(3)])
+  await waitUntil(() => replica.status.obstacle !== null, 'node 1 is alone')
+  replica.force({ missing: [2, 3] })
+  await waitUntil(() => replica.status.generation !== generation, 'the forced round')
+  await Promise.all([nodes.restart(2), nodes.restart(3), replica.ready()])
+
+  await expectAlerts([hold(before, 5), hold(await scrapeAll(nodes))], ['QuorateEntriesMayBeLost'])
+})
 
 testIncident(
   'a critical problem without a rule of its own',
