@@ -27,9 +27,28 @@ async function verify(
 }
 
 const harms = {
+  'epoch.pml': 'loses a confirmed entry',
+  'probe.pml': 'serves a stale read',
   'protocol.pml': 'loses a committed entry',
   'reads.pml': 'serves a stale read',
   'votequorum.pml': 'splits the group',
+}
+
+const depthFirst = ['-safety', '-O0']
+
+/** Checks that a model fails without one of its rules. */
+async function assertHarm(model: string, removal: string): Promise<void> {
+  if (model === 'epoch.pml') {
+    // This model also asserts when a round may wait, which must not be mistaken for a loss.
+    match(
+      await verify(model, [removal, 'LOSS_ONLY', 'PROPOSALS=2'], depthFirst),
+      /assertion violated.*isLost/,
+    )
+  } else if (model === 'probe.pml') {
+    match(await verify(model, [removal], depthFirst), /assertion violated.*isStale/)
+  } else {
+    match(await verify(model, [removal], ['-bfs', '-O0']), 'assertion violated')
+  }
 }
 
 for (const [model, harm] of Object.entries(harms)) {
@@ -43,9 +62,14 @@ for (const [model, harm] of Object.entries(harms)) {
     ok(Number(/(\d+) states, stored/.exec(report)?.[1]) > 10_000, report)
   })
 
-  for (const name of new Set(readFileSync(join(cwd, model), 'utf8').match(/WITHOUT_[A-Z_]+/g)))
-    test(`${name} ${harm}`, async () =>
-      match(await verify(model, [name], ['-bfs', '-O0']), 'assertion violated'))
+  for (const name of new Set(readFileSync(join(cwd, model), 'utf8').match(/WITHOUT_[A-Z0-9_]+/g))) {
+    test(`${name} ${harm}`, () => assertHarm(model, name))
+  }
 }
+
+test('a live majority can have to wait in epoch.pml', async () => {
+  const report = await verify('epoch.pml', ['FORBID_WAITING', 'PROPOSALS=2'], depthFirst)
+  match(report, 'assertion violated')
+})
 
 uvu.test.run()
