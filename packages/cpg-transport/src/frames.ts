@@ -163,7 +163,8 @@ const extraParts = 64
  *
  * A message is delivered only if all its fragments arrive in one view. With each view, every member drops its
  * unfinished messages, and their senders start over from the first fragment (send-queue.ts). Views and fragments have
- * the same order at all members, so all of them deliver the same messages.
+ * the same order at all members, so all of them deliver the same messages, unless a gap hides a fragment or a view from
+ * some of them (guarantees 4 and 8 of `Transport`).
  */
 export class Reassembly {
   readonly #messageBytesMax: number

@@ -42,6 +42,8 @@ const both = [one, two]
 const alone = view('membership', 4, [one])
 const joined = view('membership', 4, both)
 const next = view('ring', 8, both)
+const [a, b, c] = [message(one, 'a'), message(one, 'b'), message(one, 'c')]
+const reply = message(two, 'reply')
 
 function assertFound(logs: readonly MemberLog[], expected: RegExp): void {
   const found = logViolations(logs)
@@ -121,31 +123,88 @@ test('messages of one sender must be delivered in order', () => {
   assertFound([log(one, ['a', 'b'], joined, message(one, 'b'), message(one, 'a'))], /after a later message/)
 })
 
-test('messages of one sender must have no gap within a ring, but may have one between rings', () => {
-  const [a, c] = [message(one, 'a'), message(one, 'c')]
+test('messages of one sender must have no gap while a ring lasts, but may have one between rings', () => {
   assertFound([log(one, ['a', 'b', 'c'], joined, a, c)], /1 message\(s\) before it were left out/)
   assertClean(log(one, ['a', 'b', 'c'], joined, a, next, c))
 })
 
 test('all members must deliver the messages of a ring in the same order', () => {
-  const [a, b] = [message(one, 'a'), message(two, 'b')]
-  assertFound([log(one, ['a'], joined, a, b), log(two, ['b'], joined, b, a)], /messages in different orders/)
+  assertFound(
+    [log(one, ['a'], joined, a, reply), log(two, ['reply'], joined, reply, a)],
+    /messages in different orders/,
+  )
 })
 
-test('members that move together to the next ring must have delivered the same messages', () => {
-  const start = view('ring', 4, both)
-  const logs = [
-    log(one, ['a', 'b'], view('membership', 1, both), start, message(one, 'a'), message(one, 'b'), next),
-    log(two, [], view('membership', 1, both), start, message(one, 'a'), next),
+/** The start of ring 4 for two members that have heard from each other, so that no merge explains a loss. */
+const settled = [view('membership', 1, both), message(one, 'hi'), message(two, 'hi'), view('ring', 4, both)]
+
+function settledLog(self: Member, sent: readonly string[], ...events: TransportEvent[]): MemberLog {
+  return log(self, ['hi', ...sent], ...settled, ...events)
+}
+
+test('members that stay together may have different gaps when their ring breaks', () => {
+  assertClean(settledLog(one, ['a', 'b', 'c'], a, b, c, next), settledLog(two, ['reply'], a, reply, c, next))
+})
+
+test('a gap must be followed by a new ring', () => {
+  const logs = [settledLog(one, ['a'], a, reply), settledLog(two, ['reply'], reply)]
+  assertFound(logs, /2\/10 missed 1\/10 a.*followed by a new ring/)
+})
+
+test('while a ring lasts, a member may lag but must not deliver something else', () => {
+  const sender = settledLog(one, ['a', 'b'], a, b)
+  assertClean(sender, settledLog(two, ['reply'], a))
+  assertFound([sender, settledLog(two, ['reply'], a, reply)], /delivered 1\/10 b.* where 2\/10 delivered/)
+})
+
+test('all members may die between a gap and the next ring', () => {
+  const successor = log(three, [], view('membership', 8, [three]))
+  assertClean(settledLog(one, ['a', 'b'], a, b), settledLog(two, [], b), successor)
+})
+
+test('a message that is sent after a gap must wait for the next ring', () => {
+  const replyAfter = (eventCount: number, ...tail: TransportEvent[]): MemberLog[] => [
+    settledLog(one, ['a', 'b', 'c'], a, b, c, ...tail),
+    { ...settledLog(two, ['reply'], a, c, ...tail), eventsBeforeSend: [0, settled.length + eventCount] },
   ]
-  assertFound(logs, /moved together from ring 1:4 to 1:8 but delivered different messages/)
+
+  assertClean(...replyAfter(1, reply, next))
+  assertClean(...replyAfter(2, next, reply))
+  assertFound(replyAfter(2, reply, next), /missed 1\/10 b.*sent after a gap/)
+})
+
+test("a gap must not hide a member's own messages", () => {
+  const receiver = settledLog(two, [], a, next)
+  assertClean(settledLog(one, ['a'], down), receiver)
+  assertFound([settledLog(one, ['a'], next), receiver], /missed its own message/)
+  assertFound([settledLog(one, ['a'], next, a), receiver], /missed its own message/)
+  assertFound([settledLog(one, ['a', 'b', 'c'], a, c, next)], /left out/)
+})
+
+test('a member may miss a view only when its ring breaks', () => {
+  const all = [one, two, three]
+  const missJoin = (...tail: TransportEvent[]) => [
+    settledLog(one, ['a'], view('membership', 4, all), a, ...tail),
+    settledLog(two, [], a, ...tail),
+  ]
+
+  assertClean(...missJoin(message(three, 'x'), view('ring', 8, all)))
+  assertFound(missJoin(), /delivered 1\/10 a.* in the view/)
+})
+
+test('no message of the old ring may follow the reason `node-lost`', () => {
+  const lost: View = { ...alone, left: [{ ...two, reason: 'node-lost' }] }
+  const died: View = { ...alone, left: [{ ...two, reason: 'process-died' }] }
+
+  assertClean(log(one, ['a'], joined, died, a))
+  assertClean(log(one, ['a'], joined, lost, view('ring', 8, [one]), a))
+  assertFound([log(one, ['a'], joined, lost, a)], /after a node was lost/)
 })
 
 test('the two sides of a partition may deliver different messages', () => {
-  const [a, b] = [message(one, 'a'), message(two, 'b')]
   assertClean(
     log(one, ['a'], joined, a, view('membership', 4, [one]), view('ring', 8, [one])),
-    log(two, ['b'], joined, b, view('membership', 4, [two]), {
+    log(two, ['reply'], joined, reply, view('membership', 4, [two]), {
       ...view('ring', 8, [two]),
       ring: { nodeid: 2, seq: 8n },
     }),
@@ -163,28 +222,24 @@ test('after a merge, a member may miss the first messages of a sender, but no la
     ring: { nodeid: self.nodeid, seq: 4n },
   })
   const before = (self: Member) => [inOwnRing(self, [self]), inOwnRing(self, both)]
-  const [merged, end] = [view('ring', 8, both), view('ring', 12, both)]
-  const [a, b] = [message(one, 'a'), message(one, 'b')]
-  const sender = log(one, ['a', 'b'], ...before(one), merged, a, b, end)
-  assertClean(sender, log(two, [], ...before(two), merged, b, end))
-  assertFound([sender, log(two, [], ...before(two), merged, a, end)], /different messages/)
+  const merged = view('ring', 8, both)
+  const sender = log(one, ['a', 'b'], ...before(one), merged, a, b, reply)
+
+  assertClean(sender, log(two, ['reply'], ...before(two), merged, b, reply))
+  assertFound([sender, log(two, ['reply'], ...before(two), merged, a, reply)], /missed 1\/10 b/)
 })
 
 test('a member that joins must deliver exactly the messages after its view', () => {
-  const [a, b, c] = [message(one, 'a'), message(one, 'b'), message(one, 'c')]
-  const sender = log(one, ['a', 'b', 'c'], alone, a, joined, b, c, next)
-  assertClean(sender, log(two, [], joined, b, c, next))
-  assertFound([sender, log(two, [], joined, b, next)], /delivered different messages/)
-  assertFound([sender, log(two, [], joined, a, b, c, next)], /delivered different messages/)
+  const sender = log(one, ['a', 'b', 'c'], alone, a, joined, b, c, reply)
+  assertClean(sender, log(two, ['reply'], joined, b, c, reply))
+  assertFound([sender, log(two, ['reply'], joined, b, reply)], /missed 1\/10 c/)
+  assertFound([sender, log(two, ['reply'], joined, a, b, c, reply)], /delivered 1\/10 a.* in the view/)
 })
 
-test('with `completeness: false`, members that move together may have delivered different messages', () => {
-  const logs = [
-    log(one, ['a', 'b'], alone, joined, message(one, 'a'), message(one, 'b'), next),
-    log(two, [], joined, message(one, 'a'), next),
-  ]
-  assertFound(logs, /delivered different messages/)
-  assert.equal(logViolations(logs, { completeness: false }), [])
+test('with `hasHiddenRings`, any new ring may be a merge', () => {
+  const logs = [settledLog(one, ['a', 'b'], a, b), settledLog(two, [], b)]
+  assertFound(logs, /missed 1\/10 a/)
+  assert.equal(logViolations(logs, { hasHiddenRings: true }), [])
 })
 
 test.run()

@@ -3,37 +3,41 @@
 
 import { compareMembers } from '../model/identity.ts'
 import type { Member, TransportEvent, View } from '../ports/transport.ts'
+import { gapViolations } from './transport-gaps.ts'
 import {
   describeEvent,
   hasMember,
-  type LoggedMessage,
   type MemberLog,
   memberKey,
+  messagesIn,
   type ParsedLog,
   parseLog,
   ringKey,
+  type SentMessages,
   type Stay,
 } from './transport-log.ts'
 
 export interface LogCheckOptions {
   /**
-   * Whether members that move together to the next ring must have delivered the same messages. Default: `true`. Use
-   * `false` if a ring can break before its daemons have agreed on the members. Views do not show such a ring. So two
-   * members can seem to move together, although they were in different rings in between.
+   * Set this if a ring can break before its daemons have agreed on the members. No view shows such a ring, so any new
+   * ring may then be a merge, at which members can miss each other's first messages. Default: `false`.
    */
-  readonly completeness?: boolean
+  readonly hasHiddenRings?: boolean
 }
 
 /** Describes all violations of the port's guarantees in the logs of one group's members. */
 export function logViolations(logs: readonly MemberLog[], options: LogCheckOptions = {}): string[] {
   const parsed = logs.map(parseLog)
+  const sent = new Map(parsed.flatMap((log) => [...log.sent]))
+
   return [
     ...parsed.flatMap(grammarViolations),
     ...parsed.flatMap(viewViolations),
+    ...parsed.flatMap(nodeLostViolations),
     ...parsed.flatMap(duplicateViolations),
     ...ringViolations(parsed),
-    ...senderViolations(parsed),
-    ...pairViolations(parsed, options.completeness !== false),
+    ...senderViolations(parsed, sent),
+    ...deliveryViolations(parsed, sent, options),
   ]
 }
 
@@ -56,19 +60,13 @@ function grammarViolations({ self, events }: ParsedLog): string[] {
   return found
 }
 
-/** The members of a view are sorted, and include the view's receiver. Messages come from members of the view [6]. */
+/** The members of a view are sorted, and include the view's receiver [6]. */
 function viewViolations({ memberships }: ParsedLog): string[] {
   return memberships.flat().flatMap((stay) => {
-    const self = memberKey(stay.self)
-    let view = stay.first
-    return [stay.first, ...stay.items].flatMap((item) => {
-      if (item.type === 'view') {
-        view = item
-        return viewFlaws(stay, view).map((flaw) => `${self}: ${flaw}: ${describeEvent(item)}`)
-      }
-      if (hasMember(view, item.from)) return []
-      return [`${self} delivered ${item.key}, whose sender is not in the ${describeEvent(view)}`]
-    })
+    const views = [stay.first, ...stay.items].filter((item) => item.type === 'view')
+    return views.flatMap((view) =>
+      viewFlaws(stay, view).map((flaw) => `${memberKey(stay.self)}: ${flaw}: ${describeEvent(view)}`),
+    )
   })
 }
 
@@ -83,10 +81,21 @@ function viewFlaws({ self, ring }: Stay, view: View): string[] {
   return flaws
 }
 
+/** The reason `node-lost` means that the ring is over, so no message follows until the next ring's view [6]. */
+function nodeLostViolations({ memberships }: ParsedLog): string[] {
+  return memberships.flat().flatMap((stay) => {
+    const { self, ring, endIndex } = stay
+    if (endIndex === undefined) return []
+
+    const late = messagesIn(stay).filter(({ eventIndex }) => eventIndex > endIndex)
+    return late.map(({ key }) => `${memberKey(self)} delivered ${key} in ring ${ring} after a node was lost`)
+  })
+}
+
 /** A message is delivered at most once per membership [3], and a member enters each ring at most once. */
 function duplicateViolations({ self, memberships }: ParsedLog): string[] {
   return memberships.flatMap((stays) => {
-    const keys = repeated(stays.flatMap(({ items }) => keysIn(items)))
+    const keys = repeated(stays.flatMap(keysIn))
     const rings = repeated(stays.map(({ ring }) => ring))
     return [
       ...keys.map((key) => `${memberKey(self)} delivered ${key} twice`),
@@ -120,65 +129,65 @@ function ringViolations(logs: readonly ParsedLog[]): string[] {
   return found
 }
 
-/** Only sent messages are delivered [3], in the order of sending [1], and without a gap within a ring [4, 5]. */
-function senderViolations(logs: readonly ParsedLog[]): string[] {
-  const sent = new Map(logs.flatMap((log) => [...log.sent]))
-  const places = new Map(
-    [...sent.values()].flatMap((keys) => keys.map((key, place) => [key, place] as const)),
-  )
+/** Only sent messages are delivered [3], in the order of sending [1]. */
+function senderViolations(logs: readonly ParsedLog[], sent: SentMessages): string[] {
+  const memberships = logs.flatMap((log) => log.memberships)
+  const loggedSenders = new Set([...logs, ...memberships.flat()].map(({ self }) => memberKey(self)))
   const found: string[] = []
-  for (const stays of logs.flatMap(({ memberships }) => memberships)) {
-    const lastOfSenders = new Map<string, Placed>()
-    for (const { self, ring, items } of stays)
-      for (const { from, key } of messagesIn(items)) {
+
+  for (const stays of memberships) {
+    const lastIndexes = new Map<string, number>()
+    for (const stay of stays) {
+      for (const { from, key } of messagesIn(stay)) {
         const sender = memberKey(from)
-        if (!sent.has(sender)) continue
-        const place = places.get(key)
-        const flaw = placeFlaw(place, ring, lastOfSenders.get(sender))
-        if (flaw !== null) found.push(`${memberKey(self)} delivered ${key} in ring ${ring} ${flaw}`)
-        if (place !== undefined) lastOfSenders.set(sender, { place, ring })
-      }
-  }
-  return found
-}
+        if (!loggedSenders.has(sender)) continue
 
-/** A message's place among those that its sender has sent, and the ring in which it was delivered. */
-interface Placed {
-  readonly place: number
-  readonly ring: string
-}
-
-function placeFlaw(place: number | undefined, ring: string, last: Placed | undefined): string | null {
-  if (place === undefined) return 'although nobody sent it'
-  if (last === undefined) return null
-  if (place < last.place) return 'after a later message of its sender'
-  const missing = place - last.place - 1
-  return ring === last.ring && missing > 0
-    ? `although the ${missing} message(s) before it were left out`
-    : null
-}
-
-function pairViolations(logs: readonly ParsedLog[], completeness: boolean): string[] {
-  const found: string[] = []
-  const stays = logs.flatMap((log) => log.memberships.flat())
-  for (const ring of new Set(stays.map((stay) => stay.ring))) {
-    const inRing = stays.filter((stay) => stay.ring === ring)
-    for (const [index, a] of inRing.entries()) {
-      for (const b of inRing.slice(index + 1)) {
-        found.push(...orderViolations(a, b))
-        if (completeness) found.push(...completenessViolations(a, b, inRing))
+        const index = sent.get(key)?.index
+        const flaw = sendOrderFlaw(index, lastIndexes.get(sender))
+        if (flaw !== null) found.push(`${memberKey(stay.self)} delivered ${key} in ring ${stay.ring} ${flaw}`)
+        if (index !== undefined) lastIndexes.set(sender, index)
       }
     }
   }
   return found
 }
 
-type Items = Stay['items']
+function sendOrderFlaw(index: number | undefined, lastIndex = 0): string | null {
+  if (index === undefined) return 'although nobody sent it'
+  return index < lastIndex ? 'after a later message of its sender' : null
+}
+
+/** Compares what the members delivered in each ring. */
+function deliveryViolations(
+  logs: readonly ParsedLog[],
+  sent: SentMessages,
+  { hasHiddenRings = false }: LogCheckOptions,
+): string[] {
+  const allStays = logs.flatMap((log) => log.memberships.flat())
+  const rings = new Set(allStays.map(({ ring }) => ring))
+
+  return [...rings].flatMap((ring) => {
+    const stays = allStays.filter((stay) => stay.ring === ring)
+    const hasBroken = stays.some((stay) => isRingOver(stay, allStays))
+    return [
+      ...stays.flatMap((a, index) => stays.slice(index + 1).flatMap((b) => orderViolations(a, b))),
+      ...gapViolations({ stays, sent, hasBroken, hasHiddenRings }),
+    ]
+  })
+}
+
+/** A process can die between a gap and the next view, so a later ring in any other log also counts. */
+function isRingOver({ first, endIndex }: Stay, allStays: readonly Stay[]): boolean {
+  if (endIndex !== undefined) return true
+
+  const laterViews = allStays.map((stay) => stay.first).filter(({ ring }) => ring.seq > first.ring.seq)
+  return laterViews.some(({ nodeids }) => nodeids.some((nodeid) => first.nodeids.includes(nodeid)))
+}
 
 /** Two members deliver the messages of one ring in the same order [1]. */
 function orderViolations(a: Stay, b: Stay): string[] {
-  const inA = keysIn(a.items)
-  const inB = keysIn(b.items)
+  const inA = keysIn(a)
+  const inB = keysIn(b)
   const setA = new Set(inA)
   const setB = new Set(inB)
   const difference = firstDifference(
@@ -190,81 +199,7 @@ function orderViolations(a: Stay, b: Stay): string[] {
     : [`In ring ${a.ring} ${names(a, b)} delivered messages in different orders: ${difference}`]
 }
 
-/** Members that move together to the next ring have delivered the same messages [4, 6], except after a merge [5]. */
-function completenessViolations(a: Stay, b: Stay, inRing: readonly Stay[]): string[] {
-  if (a.nextRing === undefined || a.nextRing !== b.nextRing || sawLeave(a, b) || sawLeave(b, a)) return []
-  // A member that joined during the ring has delivered only the messages after its join.
-  const [early, late] = a.before === undefined && hasMember(a.first, b.self) ? [b, a] : [a, b]
-  const candidates = late.before === undefined ? itemsAfterJoin(early, late.self) : [early.items]
-  const differences = candidates.map((items) => difference({ ...early, items }, late, inRing))
-  if (differences.includes(undefined)) return []
-  const what = differences[0] ?? `${memberKey(early.self)} never saw ${memberKey(late.self)} join`
-  return [
-    `${names(a, b)} moved together from ring ${a.ring} to ${a.nextRing} but delivered different messages: ${what}`,
-  ]
-}
-
-/** Compares the messages that `a` and `b` delivered. Returns the first difference that [5] does not allow. */
-function difference(a: Stay, b: Stay, inRing: readonly Stay[]): string | undefined {
-  const fromA = bySender(a.items)
-  const fromB = bySender(b.items)
-  for (const sender of new Set([...fromA.keys(), ...fromB.keys()])) {
-    const inA = fromA.get(sender) ?? []
-    const inB = fromB.get(sender) ?? []
-    const [loser, shorter, longer] = inA.length < inB.length ? [a, inA, inB] : [b, inB, inA]
-    const lost = longer.length - shorter.length
-    const origin = inRing.find((stay) => memberKey(stay.self) === sender)
-    const excused = lost > 0 && mayLoseFrom(sender, loser, origin)
-    const found = firstDifference(shorter, excused ? longer.slice(lost) : longer)
-    if (found !== undefined) return found
-  }
-  return undefined
-}
-
-/**
- * True if `loser` may have missed the first messages of `sender` in this ring, because a merge brought the two together
- * [5]. A merge several rings ago also counts if `loser` delivered no message of `sender` between that merge and this
- * ring. If the logs do not show the previous ring of `sender` or of `loser`, a merge is assumed.
- */
-function mayLoseFrom(sender: string, loser: Stay, origin: Stay | undefined): boolean {
-  if (sender === memberKey(loser.self)) return false
-  if (origin?.before === undefined || loser.before === undefined) return true
-  if (origin.before.ring !== loser.before.ring) return true
-  return !bySender(loser.before.items).has(sender) && mayLoseFrom(sender, loser.before, origin.before)
-}
-
-/** Returns the items of `stay` after each join of `joiner`. A process can join several times during one ring. */
-function itemsAfterJoin(stay: Stay, joiner: Member): Items[] {
-  const after: Items[] = []
-  let view = stay.first
-  for (const [index, item] of stay.items.entries()) {
-    if (item.type !== 'view') continue
-    if (!hasMember(view, joiner) && hasMember(item, joiner)) after.push(stay.items.slice(index + 1))
-    view = item
-  }
-  return after
-}
-
-/** True if `stay` shows that the other member left, even if it returned. Then the two did not move together. */
-function sawLeave(stay: Stay, other: Stay): boolean {
-  const views = [stay.first, ...stay.items].filter((item) => item.type === 'view')
-  const appeared = views.findIndex((view) => hasMember(view, other.self))
-  return appeared >= 0 && views.slice(appeared).some((view) => !hasMember(view, other.self))
-}
-
-const messagesIn = (items: Items): LoggedMessage[] => items.filter((item) => item.type === 'message')
-
-const keysIn = (items: Items): string[] => messagesIn(items).map(({ key }) => key)
-
-function bySender(items: Items): Map<string, string[]> {
-  const senders = new Map<string, string[]>()
-  for (const { from, key } of messagesIn(items)) {
-    const keys = senders.get(memberKey(from)) ?? []
-    keys.push(key)
-    senders.set(memberKey(from), keys)
-  }
-  return senders
-}
+const keysIn = (stay: Stay): string[] => messagesIn(stay).map(({ key }) => key)
 
 function firstDifference(a: readonly string[], b: readonly string[]): string | undefined {
   for (let index = 0; index < Math.max(a.length, b.length); index++) {

@@ -12,7 +12,15 @@ export interface MemberLog {
   readonly events: readonly TransportEvent[]
   /** Keys ({@link messageKey}) of the messages that `send` accepted, in order. No two may be equal. */
   readonly sent: readonly string[]
+  /**
+   * For each message in `sent`, the number of events that the member had received when it sent the message, or a lower
+   * bound. Without these numbers, the checks must accept a gap anywhere in a ring that later broke.
+   */
+  readonly eventsBeforeSend?: readonly number[]
 }
+
+/** Sent messages by their {@link LoggedMessage.key}. `index` counts the messages of one sender. */
+export type SentMessages = ReadonlyMap<string, { readonly index: number; readonly eventsBefore: number }>
 
 /** A delivered message, by its key. */
 export interface LoggedMessage {
@@ -20,6 +28,10 @@ export interface LoggedMessage {
   readonly from: Member
   /** The sender's `memberKey` and the `messageKey`, separated by a space. */
   readonly key: string
+  /** The receiver's view at the time of delivery. */
+  readonly view: View
+  /** Index in the receiver's {@link MemberLog.events}. */
+  readonly eventIndex: number
 }
 
 /** Messages and views that a member received during one ring. */
@@ -30,8 +42,8 @@ export interface Stay {
   readonly before: Stay | undefined
   readonly first: View
   readonly items: (LoggedMessage | View)[]
-  /** The next ring in this membership; `undefined` if there is none. */
-  nextRing: string | undefined
+  /** Index of the first event that showed the end of the ring; `undefined` if there is none. */
+  endIndex: number | undefined
 }
 
 export function memberKey({ nodeid, pid }: Member): string {
@@ -55,11 +67,10 @@ export interface ParsedLog {
   readonly self: Member
   readonly events: readonly TransportEvent[]
   /**
-   * Keys ({@link LoggedMessage.key}) of the sent messages, by the sender's `memberKey`. An `up` event can change the
-   * member's `memberKey`, and the log does not tell which messages were sent before that event. So all sent messages
-   * are listed under each `memberKey` that the member has had.
+   * An `up` event can change the member's `memberKey`, and the log may not tell which messages were sent before that
+   * event. Each message is therefore listed under every `memberKey` that the member has had.
    */
-  readonly sent: ReadonlyMap<string, readonly string[]>
+  readonly sent: SentMessages
   readonly memberships: readonly (readonly Stay[])[]
 }
 
@@ -67,7 +78,12 @@ export function parseLog(log: MemberLog): ParsedLog {
   const { self, events } = log
   const ups = events.filter((event) => event.type === 'up')
   const selves = [log, ...ups].map(({ self }) => memberKey(self))
-  const sent = new Map(selves.map((self) => [self, log.sent.map((key) => `${self} ${key}`)]))
+  const sent = new Map(
+    log.sent.flatMap((key, index) => {
+      const eventsBefore = log.eventsBeforeSend?.[index] ?? 0
+      return selves.map((sender) => [`${sender} ${key}`, { index, eventsBefore }] as const)
+    }),
+  )
   return { self, events, sent, memberships: membershipsOf(log) }
 }
 
@@ -75,31 +91,42 @@ function membershipsOf(log: MemberLog): Stay[][] {
   const memberships: Stay[][] = []
   let self = log.self
   let stays: Stay[] | undefined
-  for (const event of log.events) {
+  for (const [eventIndex, event] of log.events.entries()) {
     if (event.type === 'down') stays = undefined
     else if (event.type === 'up') self = event.self
     else if (event.type === 'view' && stays === undefined) {
       stays = [beginStay(self, event, undefined)]
       memberships.push(stays)
-    } else if (stays !== undefined && (event.type === 'view' || event.type === 'message')) addTo(stays, event)
+    } else if (stays !== undefined && (event.type === 'view' || event.type === 'message')) {
+      addTo(stays, event, eventIndex)
+    }
   }
   return memberships
 }
 
-function addTo(stays: Stay[], event: Delivery | View): void {
-  const last = stays.at(-1) as Stay
+function addTo(stays: Stay[], event: Delivery | View, eventIndex: number): void {
+  const stay = stays.at(-1) as Stay
   if (event.type === 'message') {
     const { type, from, bytes } = event
-    last.items.push({ type, from, key: `${memberKey(from)} ${messageKey(bytes)}` })
-  } else if (event.cause === 'membership') last.items.push(event)
-  else {
-    last.nextRing = ringKey(event.ring)
-    stays.push(beginStay(last.self, event, last))
+    const previous = stay.items.at(-1) ?? stay.first
+    const view = previous.type === 'view' ? previous : previous.view
+    stay.items.push({ type, from, key: `${memberKey(from)} ${messageKey(bytes)}`, view, eventIndex })
+    return
   }
+
+  const endsRing = event.cause === 'ring' || event.left.some(({ reason }) => reason === 'node-lost')
+  if (endsRing) stay.endIndex ??= eventIndex
+
+  if (event.cause === 'membership') stay.items.push(event)
+  else stays.push(beginStay(stay.self, event, stay))
 }
 
 function beginStay(self: Member, first: View, before: Stay | undefined): Stay {
-  return { self, ring: ringKey(first.ring), before, first, items: [], nextRing: undefined }
+  return { self, ring: ringKey(first.ring), before, first, items: [], endIndex: undefined }
+}
+
+export function messagesIn({ items }: Stay): LoggedMessage[] {
+  return items.filter((item) => item.type === 'message')
 }
 
 export function describeEvent(event: TransportEvent): string {

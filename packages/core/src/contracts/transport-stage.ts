@@ -93,6 +93,7 @@ export class Witness implements MemberLog {
   readonly member: ContractMember
   readonly events: TransportEvent[] = []
   readonly sent: string[] = []
+  readonly eventsBeforeSend: number[] = []
   /** Keys of the messages that were delivered, in order. */
   readonly delivered: string[] = []
   readonly #waitMs: number
@@ -138,8 +139,13 @@ export class Witness implements MemberLog {
 
   /** Sends messages until one is rejected. Returns how many were accepted. */
   async offer(messages: readonly Uint8Array[]): Promise<number> {
+    const eventCount = this.events.length
     const accepted = await this.member.send(messages)
-    for (const bytes of messages.slice(0, accepted)) this.sent.push(messageKey(bytes))
+
+    for (const bytes of messages.slice(0, accepted)) {
+      this.sent.push(messageKey(bytes))
+      this.eventsBeforeSend.push(eventCount)
+    }
     return accepted
   }
 

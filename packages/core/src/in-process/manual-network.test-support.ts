@@ -38,13 +38,16 @@ export async function joinLogged(
 
 export function loggedMember(channel: Channel, events: TransportEvent[]): LoggedMember {
   const sent: string[] = []
+  const eventsBeforeSend: number[] = []
   const say = (text: string) => {
     const bytes = Buffer.from(text)
-    const accepted = channel.send(bytes)
-    if (accepted) sent.push(messageKey(bytes))
-    return accepted
+    if (!channel.send(bytes)) return false
+
+    sent.push(messageKey(bytes))
+    eventsBeforeSend.push(events.length)
+    return true
   }
-  return { channel, self: channel.self, events, sent, say }
+  return { channel, self: channel.self, events, sent, eventsBeforeSend, say }
 }
 
 /** Returns one member for each node, with empty logs. */

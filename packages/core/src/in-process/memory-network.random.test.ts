@@ -176,7 +176,7 @@ test('random runs keep the guarantees of the transport port', async () => {
     const run = await playRun(seed)
     if (seedAlone !== undefined) console.log(run.transcript().join('\n'))
     const found = [
-      ...logViolations(run.members, { completeness: !run.aborts }),
+      ...logViolations(run.members, { hasHiddenRings: run.aborts }),
       ...run.ownMissing(),
       ...run.apartAtTheEnd(),
     ]

@@ -174,21 +174,30 @@ export interface FailureDetection {
  *    of one sender are delivered in the order of sending.
  * 2. **Self-delivery.** A member delivers its own accepted messages exactly once while its membership lasts. This
  *    proves nothing about others: a member that is cut off continues to deliver its own messages.
- * 3. **No duplicates, no damage.** A message is delivered at most once per membership, complete and unchanged.
- * 4. **Completeness.** Members that move together from one ring to the next have delivered the same messages when they
- *    receive the new ring's view. These members may all miss a message of the old ring. They then also miss that ring's
- *    later messages, except those of senders that move with them. The two sides of a partition may have delivered
- *    different messages.
+ * 3. **No duplicates, no damage.** A message is delivered at most once per membership, complete and unchanged, except
+ *    around a gap (4). A gap might splice the fragments of two messages, so add a checksum, as replicas do. See also (8).
+ * 4. **Gaps.** A ring has one sequence of messages and views, and each member delivers all of it up to its own first
+ *    gap, except for (5). After a gap, the member may deliver some of the rest. No event marks a gap, and **two members
+ *    can have different gaps even if they stay together.** The safety of replicas depends on three limits:
+ *    - A gap occurs only when the ring breaks, so a view with the cause `'ring'` follows unless the membership ends.
+ *    - A gap never hides a member's own messages. The member delivers all that the ring ordered, before any view of the
+ *      ring change.
+ *    - Once a member has received a message or view that follows a gap, whatever it sends is ordered only in a later
+ *      ring. No member delivers such a message before that ring's view.
  * 5. **Merge.** A member that was not in a sender's previous ring may miss the sender's first messages in the new ring,
- *    without notice. Once it has delivered one of them, it misses no more.
- * 6. **Views.** The first event of a membership is a view that includes this member. A member that joins delivers
- *    exactly the messages ordered after its first view, except for (5). Members that move together deliver the same
- *    messages between two views of a ring, except for (5). A ring can break before its members receive a view of it. So
- *    two members that receive the same two views may have been in different rings in between. Such members have not
- *    moved together. A member that has left, died or been cut off is missing from the next view on.
+ *    without notice. Once it has delivered one of them, it misses no more, except in a gap. A ring can break before its
+ *    members receive a view of it, so the views do not show every merge.
+ * 6. **Views.** The first event of a membership is a view that includes this member, which delivers only messages that
+ *    are ordered after this view. A member that has left, died or been cut off is missing from the next view on. A gap
+ *    can hide the view of a join or leave, so that the list of members is wrong until the next ring's view, and may
+ *    lack the sender of a message. The reason `'node-lost'` is reported only when the ring is over: no message follows
+ *    until the next ring's view.
  * 7. **Late order.** A message that is accepted in one view can be ordered in a later one. It is then delivered to the
  *    members of that view. A sender that cares about the view must name it in the message.
- * 8. **One view per message.** A message is delivered within one view, even if the layer below splits it.
+ * 8. **One view per message.** A message is delivered within one view, even if the layer below splits it. If a view
+ *    interrupts a split message, the sender starts over. If a gap hides that view from some members, only they deliver
+ *    the first attempt, and they may deliver the message again in the next ring.
+ *    This exception applies only to long messages, which on Corosync means about a megabyte or more.
  */
 export interface Transport {
   /**

@@ -46,6 +46,7 @@ class Numbered implements Subject {
   readonly place: Place
   readonly events: TransportEvent[] = []
   readonly sent: string[] = []
+  readonly #eventsBeforeSend: number[] = []
   /** While this is true, the process answers events with messages and writes. */
   isTalkative = true
   readonly #numbers: WrittenNumbers
@@ -60,7 +61,12 @@ class Numbered implements Subject {
   /** The log for the checks of the transport contract. */
   get log(): MemberLog {
     const { nodeid, pid } = this.place
-    return { self: { nodeid, pid }, events: this.events, sent: this.sent }
+    return {
+      self: { nodeid, pid },
+      events: this.events,
+      sent: this.sent,
+      eventsBeforeSend: this.#eventsBeforeSend,
+    }
   }
 
   event(event: TransportEvent): void {
@@ -86,6 +92,7 @@ class Numbered implements Subject {
     if (!this.place.send(bytes)) return
     this.#number += 1
     this.sent.push(messageKey(bytes))
+    this.#eventsBeforeSend.push(this.events.length)
   }
 
   #write(): void {
