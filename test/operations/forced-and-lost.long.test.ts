@@ -163,14 +163,13 @@ async function startWithoutVolumes(value: string): Promise<number> {
 test('two hosts without their volumes wait, and mounting the volumes recovers everything', async () => {
   const token = await startWithoutVolumes('mounted')
 
+  for (const nodeid of [1, 2]) await services.get(nodeid)?.kill('SIGKILL')
   for (const nodeid of [1, 2]) {
-    await services.get(nodeid)?.kill('SIGKILL')
     rmSync(storageOf(nodeid), { recursive: true })
     renameSync(volumeOf(nodeid), storageOf(nodeid))
     startService(nodeid)
-    // With the first volume, the group already continues, and refills the empty directory of host 2.
-    await untilHealthy()
   }
+  await untilHealthy()
 
   is((await use(3, (client) => client.get('key')))?.value, 'mounted')
   ok((await nextFencingToken(3)) > token)

@@ -250,8 +250,9 @@ function ambiguous(): Ensemble {
   ensemble.deliver(2)
   ensemble.lose = () => false
   ensemble.crash(3)
+  // After a restart, neither node knows whether its ack got out.
+  for (const id of [1, 2]) ensemble.start(id, {}, ensemble.crash(id))
   ensemble.view([1, 2])
-  for (const id of [1, 2]) Object.assign(ensemble.actor(id).state, { possible: 2 })
   ensemble.deliver()
   assert.equal(ensemble.actor(1).state.obstacle, { reason: 'ambiguous', index: 2, missing: [3] })
   return ensemble

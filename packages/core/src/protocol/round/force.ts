@@ -3,7 +3,7 @@
 
 import { compareBallots } from '../../model/ballot.ts'
 import { beginning, type Position } from '../../model/entry.ts'
-import { allVoters } from '../../model/group.ts'
+import { unite } from '../../model/group.ts'
 import type { Member } from '../../model/identity.ts'
 import { noTimeOfDay } from '../../model/time-of-day.ts'
 import type { Install } from '../../wire/messages.ts'
@@ -15,18 +15,19 @@ import { notify, type Obstacle } from '../output.ts'
 import type { Claim, RoundState, State, ViewState } from '../state.ts'
 import { enterGroup, expectVoters, giveUpLog } from '../transitions.ts'
 import { absentVoters, candidatesOf, chooseLog, endOf, lastIndex, type Promised } from './choose-log.ts'
-import type { Attendance } from './primary.ts'
+import { type Attendance, absentListed } from './primary.ts'
 import { isLater } from './strangers.ts'
 import { dropInstall, dropPartial, leaveEpoch } from './view.ts'
 
 /**
- * Whether a forced round waits beyond its collection timeout, because it would fail without a node that is late (R5.30).
+ * Whether a forced round waits beyond its collection timeout, because it needs a node that is late (R5.30). Unless the
+ * order names a log, it needs every node, because even a standby may have the best one.
  * Each takeover doubles the timeout, so another node that hangs costs only some seconds.
  */
 export function awaitsNeededNode(state: State, round: RoundState, { members }: ViewState): boolean {
   const { force, promises, refusals } = round
   if (force === null) return false
-  const needed = force.logOf === null ? allVoters(state.voters) : [force.logOf]
+  const needed = force.logOf === null ? members.map(({ nodeid }) => nodeid) : [force.logOf]
   const responded = [...promises.values(), ...refusals.values()].map(({ from }) => from.nodeid)
   const isLate = ({ nodeid }: Member): boolean =>
     needed.includes(nodeid) && !force.missing.includes(nodeid) && !responded.includes(nodeid)
@@ -42,7 +43,9 @@ export function hasLapsed(state: State, round: RoundState): boolean {
 export function forcedBase(attendance: Attendance, force: Force): Position | Obstacle {
   const { set, voters, all } = attendance
   if (force.logOf !== null) return logOf(all, force.logOf)
-  const missing = absentVoters(set, voters).filter((nodeid) => !force.missing.includes(nodeid))
+
+  const absent = unite(absentVoters(set, voters), absentListed(all))
+  const missing = absent.filter((nodeid) => !force.missing.includes(nodeid))
   return missing.length > 0 ? { reason: 'no-quorum', missing } : bestOf(attendance)
 }
 

@@ -98,6 +98,40 @@ for (const id of [1, 2, 3]) {
   })
 }
 
+test('an order must also name the absent voters that the present ones have forgotten', () => {
+  const all = [1, 2, 3, 4, 5]
+  const ensemble = Ensemble.running({ voters: [1, 2, 3], standbys: [4, 5] }, ...all)
+  formView(ensemble, [1], [2, 3, 4, 5])
+  ensemble.change(2, all)
+  ensemble.pass(1000)
+  commit(ensemble, 2, 'confirmed')
+  for (const id of [2, 3]) ensemble.start(id, { voters: { nodeids: all, policy: 'majority' } })
+  formView(ensemble, [1, 2, 3])
+
+  ensemble.force(1, {})
+  ensemble.deliver()
+  assert.equal(ensemble.actor(1).state.obstacle, { reason: 'no-quorum', missing: [4, 5] })
+
+  formView(ensemble, all)
+  assertAllHave(ensemble, 'confirmed')
+})
+
+test('an order to an empty voter waits for a slow standby that has the only log', () => {
+  const ensemble = Ensemble.running({ voters: [1], standbys: [2] }, 1, 2)
+  commit(ensemble, 1, 'confirmed')
+  ensemble.restartBlank(1)
+  formView(ensemble, [1, 2])
+
+  ensemble.actor(2).slow = true
+  ensemble.force(1, {})
+  ensemble.pass(500)
+  ensemble.actor(2).slow = false
+  ensemble.sync(2)
+  ensemble.pass(5000)
+
+  assert.is(ensemble.words(1), 'confirmed')
+})
+
 for (let size = 2; size <= 7; size++) {
   test(`${size} voters heal automatically exactly if at most half of them lose their data`, () => {
     const voters = Array.from({ length: size }, (_, index) => index + 1)

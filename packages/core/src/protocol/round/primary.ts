@@ -175,7 +175,7 @@ function noQuorum(attendance: Attendance, epoch: EpochRecord, missing: readonly 
  * Returns the absent nodes that blank members name as voters. Such a member may have forgotten a change that made these
  * nodes voters (R5.41).
  */
-function absentListed(all: readonly Promised[]): number[] {
+export function absentListed(all: readonly Promised[]): number[] {
   const listed = unite(...all.map(({ promise }) => (promise.blank ? allVoters(promise.voters) : [])))
   const present = all.filter(({ promise }) => promise.role !== 'learner').map(({ nodeid }) => nodeid)
   return listed.filter((nodeid) => !present.includes(nodeid))

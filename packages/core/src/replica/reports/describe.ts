@@ -98,8 +98,10 @@ const evidenceTexts: {
     startOrForce(nodeids, force),
 }
 
+/** A node that still runs when the group continues fills the directory below its mount point, which leaves an old copy. */
 const checkMounts = (nodeids: readonly number[]): string =>
-  `check that the right data directory is mounted on ${nodes(nodeids)}, and restart ${them(nodeids)}`
+  `check that the right data directory is mounted on ${nodes(nodeids)}. If not, stop every node that lacks its volume, ` +
+  'and only then mount the volumes and start these nodes'
 
 function describeNoQuorum(
   { missing, withoutData, evidence }: Extract<Obstacle, { reason: 'no-quorum' }>,
@@ -112,7 +114,7 @@ function describeNoQuorum(
       ? `${cutOff(missing)}: ${startOrForce(missing, commands.force)}`
       : evidenceTexts[evidence.data](missing, evidence.nodeids, commands)
   if (withoutData === undefined) return description
-  return `${description}. Before that, ${checkMounts(withoutData)}, because the group's data is missing there`
+  return `${description}. The group's current data is also missing on ${nodes(withoutData)}. If that is unexpected, do not force, but ${checkMounts(withoutData)}`
 }
 
 const obstacleTexts: ObstacleTexts = {

@@ -32,7 +32,7 @@ The node first asks the missing nodes. It stops if one has a majority, or respon
 It names those that it could not ask: their silence proves nothing.
 
 If all voters run, but some started without their data, first check that their data directories are mounted.
-If the data is lost for good, "${cli} force --yes" continues with the best log that is left.
+If the data is lost for good, run "${cli} force --yes" on a node that still has data.
 
 If the group was forced separately on several nodes, each side keeps its data, and "${cli} status" reports
 this when they meet. Choose one: on a node of that side, name this node with --log-of, and add --yes.
