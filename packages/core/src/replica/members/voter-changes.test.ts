@@ -177,7 +177,7 @@ test(
 
     const stale = await open(1)
     await Promise.all([2, 3].map((nodeid) => open(nodeid, new MemoryDisk())))
-    const waits = { reason: 'no-quorum', missing: [4, 5] }
+    const waits = { reason: 'no-quorum', missing: [4, 5], withoutData: [2, 3] }
     const isDecided = () =>
       stale.status.primary || JSON.stringify(stale.status.obstacle) === JSON.stringify(waits)
     await waitUntil(isDecided, 'the three have met')
