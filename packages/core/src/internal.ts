@@ -2,6 +2,7 @@
 
 export { parseInput } from './machine/define/input-schemas.ts'
 export { defaultMachineLimits } from './machine/define/limits.ts'
+export { catchParseError, needsNewerSchema } from './machine/define/newer-inputs.ts'
 export { SettingsSchema } from './machine/define/settings/schema.ts'
 export { runGuarded, trapModules } from './machine/determinism/guard.ts'
 export { recordReads } from './machine/history/reads/read-set.ts'

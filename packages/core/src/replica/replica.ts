@@ -117,7 +117,8 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
    * ```
    *
    * - Before the switch, the new version's `submit`, `read` and `state` fail with `VersionTooOld`. If the new version has
-   *   no `migrate`, they work immediately, except for commands that the old version lacks.
+   *   no `migrate`, they work immediately, but run the old reducers. They then fail only for a command that the old
+   *   version lacks, or an input that needs the new schema.
    * - After the switch, the old version's `submit`, `read` and `state` fail with `VersionTooNew`.
    * - While a version's `state` fails, its subscriptions and events are silent, and its `whileLeading` does not run.
    *

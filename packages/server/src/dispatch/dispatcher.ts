@@ -15,7 +15,7 @@ import type { CommandWindow } from '../overload/command-window.ts'
 import type { Call } from '../service/call.ts'
 import type { AnyOperation } from '../service/operation.ts'
 import type { Audit, AuditedRequest } from './audit.ts'
-import { readInput } from './encoding/inputs.ts'
+import { checkInputVersion, readInput } from './encoding/inputs.ts'
 import { encodeResult } from './encoding/results.ts'
 import type { Failures } from './failures.ts'
 import { blameQuery } from './failures.ts'
@@ -127,6 +127,7 @@ export class Dispatcher {
     // The adapter has asked the right service, so the group has switched since.
     if (this.#isForeignUser(target, identity)) throw versionSwitched()
     checkRule(identity, ruleOf(operation))
+    checkInputVersion(request, name, operation, target.newest)
     const input = readInput(request, name, operation)
     checkNames(identity, operation, input.parsed)
     return { instance, operation, name, request, input }

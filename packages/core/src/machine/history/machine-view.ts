@@ -5,6 +5,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { QuorateError } from '../../errors.ts'
 import { partsOf } from '../define/combine.ts'
 import type { Machine } from '../define/machine.ts'
+import { catchParseError, needsNewerSchema } from '../define/newer-inputs.ts'
 import { findSettings } from '../define/settings/settings.ts'
 import { findVersion, listVersions, migratesFrom } from '../define/versions.ts'
 import type { InputVariant } from '../run/commands.ts'
@@ -137,18 +138,26 @@ export class MachineView {
         this.#takes(command, version) &&
         (!isParsed || inputs.get(name) === this.machine.inputs.get(command)),
     )
+
+    const results = takers.map((taker) => ({
+      version: taker.version,
+      result: catchParseError(() => parseFor(taker)),
+    }))
+    const newest = results.at(-1)?.result
+
     const variants: { readonly input: unknown; readonly versions: number[] }[] = []
-    for (const taker of takers) {
-      const { version } = taker
-      try {
-        const input = parseFor(taker)
-        const equal = variants.find((variant) => isDeepStrictEqual(variant.input, input))
-        if (equal === undefined) variants.push({ input, versions: [version] })
+    for (const { version, result } of results) {
+      if (newest !== undefined && result !== newest && needsNewerSchema(given, result, newest)) {
+        errors.set(version, this.#commandRejection(command, version, 'This input of the command'))
+      } else if (result.ok) {
+        const equal = variants.find((variant) => isDeepStrictEqual(variant.input, result.parsed))
+        if (equal === undefined) variants.push({ input: result.parsed, versions: [version] })
         else equal.versions.push(version)
-      } catch (error) {
-        errors.set(version, error)
+      } else {
+        errors.set(version, result.error)
       }
     }
+
     const expected = isCurrent ? groupVersion : (takers.at(-1)?.version ?? groupVersion)
     if (!variants.some(({ versions }) => versions.includes(expected))) throw rejection(expected)
     return { name, given, variants, rejection }
@@ -193,9 +202,9 @@ export class MachineView {
     return view.#fits(running) && running.functions.reducers.has(own)
   }
 
-  #commandRejection(command: string, groupVersion: number): QuorateError {
+  #commandRejection(command: string, groupVersion: number, subject = 'The command'): QuorateError {
     const [view] = this.#ownerOf(command, groupVersion)
-    return view.#rejection(`The command '${this.prefix}${command}'`, groupVersion)
+    return view.#rejection(`${subject} '${this.prefix}${command}'`, groupVersion)
   }
 
   /** Returns the view whose version decides on a command, and the command's name there. */

@@ -141,6 +141,55 @@ test('without migrate, the new version works at once, with the schemas and comma
   )
 })
 
+const entry = z.object({ key: z.string() })
+const guardedEntry = entry.extend({ expect: z.string().default('any') })
+const plain = { key: 'a' }
+const guarded = { key: 'a', expect: 'WRONG' }
+
+/** Changes of a command's schema: the old one, the new one, an input that both understand, and one that needs the new one. */
+const schemaChanges: Record<string, readonly [z.ZodType, z.ZodType, unknown, unknown]> = {
+  added: [entry, guardedEntry, { ...plain, expect: undefined, unknownToBoth: 1 }, guarded],
+  strict: [entry.strict(), guardedEntry, plain, guarded],
+  renamed: [entry.partial(), z.object({ name: z.string().optional() }), {}, { name: 'a' }],
+  nested: [z.object({ entry }), z.object({ entry: guardedEntry }), { entry: plain }, { entry: guarded }],
+  'in an array': [z.array(entry), z.array(guardedEntry), [plain], [...Array(1000).fill(plain), guarded]],
+  'in a Map': [
+    z.map(z.int(), entry),
+    z.map(z.int(), guardedEntry),
+    new Map([[1, plain]]),
+    new Map([[1, guarded]]),
+  ],
+  'in a Set': [z.set(entry), z.set(guardedEntry), new Set([plain]), new Set([guarded])],
+}
+
+for (const [change, [oldSchema, newSchema, oldInput, newInput]] of Object.entries(schemaChanges)) {
+  test(`without migrate, an input that only the new schema understands fails until the switch: ${change}`, async () => {
+    const definition = { name: 'puts', initial: () => ({}) }
+    const one = defineMachine({
+      ...definition,
+      version: 1,
+      inputs: { put: oldSchema },
+      reducers: { put: () => 1 },
+    })
+    const two = defineMachine({
+      ...definition,
+      version: 2,
+      previous: one,
+      inputs: { put: newSchema },
+      reducers: { put: () => 2 },
+    })
+    await using group = await halfUpgraded(one, two)
+    const { submit } = group.replica
+
+    // The first command is sent before the replica knows the group's version.
+    assert.match(await rejection(submit.put(newInput)), /^VersionTooOld, unapplied/)
+    assert.match(await rejection(submit.put(newInput)), /^VersionTooOld, unapplied/)
+    assert.is(await submit.put(oldInput), 1)
+
+    assert.is(await group.finish(() => submit.put(newInput)), 2)
+  })
+}
+
 test('across a migrate, each version is served only while the group runs it', async () => {
   await using group = await halfUpgraded(older, reshaped)
   const { replica } = group

@@ -2,7 +2,7 @@
 
 import { type Codec, fromPlainForm, plainJson } from '@quorate/client/internal'
 import { QuorateError, type Schema } from '@quorate/core'
-import { parseInput as parseWithSchema } from '@quorate/core/internal'
+import { catchParseError, needsNewerSchema, parseInput as parseWithSchema } from '@quorate/core/internal'
 import { RequestError, ServiceBug } from '../../errors.ts'
 import { bodyBytesMax } from '../../overload/limits.ts'
 import type { AnyOperation } from '../../service/operation.ts'
@@ -25,6 +25,36 @@ export function readInput(
   const { input, parsed, failure } = restoreTypes(body, name, schema)
   if (failure !== undefined) throw failure
   return { given: input, parsed: parsed === undefined ? parseInput(schema, name, input) : parsed.value }
+}
+
+/**
+ * During an upgrade, rejects an input that was written for the newest version of an operation (C1.2).
+ *
+ * @throws {RequestError} `version-too-old`
+ */
+export function checkInputVersion(
+  request: CallRequest,
+  name: string,
+  running: AnyOperation,
+  newest: AnyOperation,
+): void {
+  // `readInput` rejects an oversized body before any schema sees it.
+  const isOversized = request.bodySize.bytes > (running.inputBytesMax ?? bodyBytesMax)
+  if (running.input === newest.input || isOversized) return
+
+  // Reading restores types such as Date in place, so each version needs its own copy of the body.
+  const parseWith = (operation: AnyOperation) =>
+    catchParseError(
+      () => readInput({ ...request, body: structuredClone(request.body) }, name, operation).parsed,
+    )
+
+  const input = decode(request.codec, request.body)
+  if (!needsNewerSchema(input, parseWith(running), parseWith(newest))) return
+  throw new RequestError(
+    503,
+    'version-too-old',
+    `This input of '${name}' needs a newer version of the service than the group runs. Upgrade all nodes first`,
+  )
 }
 
 function decode(codec: Codec, body: unknown): unknown {

@@ -1,0 +1,49 @@
+// The first example of docs/core/versions.md, as printed, on a node whose group switches versions while it runs.
+
+import { readFileSync, symlinkSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { transformSync } from 'esbuild'
+import { test } from 'uvu'
+import { equal } from 'uvu/assert'
+import { temporaryFolder } from '../support/temporary-folder.ts'
+import { root } from '../support/workspace.ts'
+
+/** Replaces the example's new group by one that an old build has started, and whose switch is on hold. */
+const openUpgradedReplica = `
+  import { MemoryDisk } from '@quorate/core'
+
+  export const printed = []
+  const console = { log: (value) => printed.push(value) }
+
+  async function openUpgradedReplica(options) {
+    const disk = new MemoryDisk()
+    const old = await openReplica({ ...options, machine: v1, storage: disk.open() })
+    await old.holdUpgrades()
+    await old.close()
+    return openReplica({ ...options, storage: disk.open() })
+  }`
+
+const switchAndAdd = `
+  await Promise.all([replica.once('migrated'), replica.releaseUpgrades()])
+  await replica.submit.add(2)
+  await replica.barrier()`
+
+test("the guide's subscription continues through the switch", async () => {
+  const page = readFileSync(join(root, 'docs/core/versions.md'), 'utf8')
+  const [, example = ''] = page.split(/^```(?:ts)?$/m)
+  const source = [
+    openUpgradedReplica,
+    example.replace('openReplica(', 'openUpgradedReplica('),
+    switchAndAdd,
+  ].join('\n')
+
+  const folder = temporaryFolder('versions')
+  symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'))
+  writeFileSync(join(folder, 'example.mjs'), transformSync(source, { loader: 'ts', target: 'node20' }).code)
+  const { printed } = await import(join(folder, 'example.mjs'))
+
+  // The new version's subscription starts with the migrated state.
+  equal(printed, [5, 5, 7])
+})
+
+test.run()
