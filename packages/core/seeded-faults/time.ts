@@ -159,6 +159,13 @@ export const faultsInMachine = {
     file: 'machine/state/timers.ts',
     text: 'this.isByUser = timer.isByUser',
   },
+  'timers-ignore-counts': {
+    rule: 'R10.11',
+    fault: 'While no worker runs, a periodic timer starts effects until the heap is full.',
+    file: 'machine/state/timers.ts',
+    text: 'this.mayPostpone = timer.ttlMs === null',
+    becomes: 'this.mayPostpone = timer.isByUser && timer.ttlMs === null',
+  },
   'postponed-timers-spin': {
     rule: 'R10.11',
     fault: 'Many postponed timers run in vain each second, and keep every replica busy.',

@@ -285,7 +285,7 @@ export class ApplicationState {
       this.#guarded(() => reducer(draft, commands.input, context)),
       name,
     )
-    context.checkShare(Boolean(commands.freedBytes))
+    context.checkCounts(Boolean(commands.freedBytes))
     checkGrowth?.()
     context.endCall()
     return response

@@ -36,7 +36,7 @@ export interface CallCause {
   readonly isByUser?: boolean
   /** For timers, the time for which the timer was scheduled. */
   readonly dueMs?: number | null
-  /** For timers, whether the timer runs again later if it exceeds the users' share (R10.11). */
+  /** For timers, whether the timer runs again later if a limit rejects it (R10.11). */
   readonly mayPostpone?: boolean
   /** For timers, the memory that the timer took; 0 if it stays scheduled. Its function may always reuse this room. */
   readonly freedBytes?: number

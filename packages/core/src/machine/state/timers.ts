@@ -331,7 +331,7 @@ export class DueTimers implements CommandSource {
     this.input = input
     this.dueMs = dueMs
     this.isByUser = timer.isByUser
-    this.mayPostpone = timer.isByUser && timer.ttlMs === null
+    this.mayPostpone = timer.ttlMs === null
     this.freedBytes = next === undefined ? bytes - this.#timers.bytes : 0
   }
 

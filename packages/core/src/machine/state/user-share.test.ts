@@ -1,4 +1,4 @@
-// The work that a user causes later stays within the users' share (R10.11).
+// The work that a user causes later stays within the users' share, and other timers stay within the limits (R10.11).
 
 import { test } from 'uvu'
 import { equal, is, not, ok } from 'uvu/assert'
@@ -65,6 +65,10 @@ const define = (timersMax: number) => ({
   timers: {
     follow,
     hold() {},
+    repeat(_: State, __: unknown, ctx: Context) {
+      ctx.start(`load ${ctx.id()}`, 'hold')
+      ctx.schedule('repeat', whens.after, 'repeat')
+    },
     reject: (_: State, __: unknown, ctx: Context) => ctx.rejection('no'),
   },
   effects: {
@@ -207,7 +211,8 @@ testRule(
     const plans = [
       ['user:ann', ['lease']],
       ['user:ann', ['lease', 'done']],
-      ['root', ['after']],
+      ['root', ['lease']],
+      ['root', ['lease', 'done']],
     ] as const
     for (const load of ['effects', 'timers'] as const)
       for (const [name, chain] of plans) {
@@ -220,6 +225,53 @@ testRule(
       }
   },
 )
+
+testRule(
+  test,
+  'timers that no user caused wait for room, too, and each runs once',
+  'timers-ignore-counts',
+  (State) => {
+    for (const load of ['effects', 'timers'] as const) {
+      for (const chain of chains) {
+        const what = `${load} through ${chain}`
+        const group = new Group({ State })
+        group.start('root', { chain, load }, 30)
+        // A full memory must not stop these timers.
+        group.limitMemory(1)
+
+        group.pass(chain.includes('cron') ? 30_000 : 5_000)
+        // The limits have room for 20 loads, less what the chains' own timers take.
+        ok(group.finished.length >= 17 && group.finished.length <= 20, what)
+        is(group.finished.length + group.postponed, 30, what)
+
+        group.free()
+        group.pass(3_000)
+        equal([group.finished.length, group.postponed], [30, 0], what)
+      }
+    }
+  },
+)
+
+test('a periodic timer without a worker stops at effectsMax, and continues when there is room', () => {
+  const group = new Group()
+  group.send(['schedule', 'repeat'])
+
+  group.pass(100_000)
+  equal([group.replicated.effects.size, group.postponed], [20, 1])
+
+  group.free()
+  group.pass(5_000)
+  equal([group.replicated.effects.size, group.postponed], [5, 0])
+})
+
+test('a timer that no user caused is not dropped if it exceeds a limit on its own', () => {
+  const group = new Group()
+  group.start('root', { chain: ['after'], load: 'effects', times: 50 }, 2)
+
+  group.pass(5_000)
+
+  equal([group.replicated.effects.size, group.postponed], [50, 1])
+})
 
 test('a timer that only replaces itself keeps running while the share is exceeded', () => {
   const group = new Group({ timersMax: 11 })

@@ -26,7 +26,7 @@ export function createTimerCheck(replica: {
     if (postponed > 0)
       yield {
         code: 'timers-postponed',
-        message: `Users have filled their share of the memory, timers or effects, which postpones ${postponed} of their timers`,
+        message: `The effects, the timers or the users' share of the memory have reached their limit, which postpones ${postponed} of the timers`,
         hint: 'Check that a node performs the effects. Otherwise delete data, or cancel timers',
       }
   }
