@@ -18,17 +18,46 @@ export type Conversion =
  */
 export function convertValue(name: string, shape: Shape, given: unknown, depth = 0): Conversion {
   if (shape.isPreprocessed || given === null) return { value: given }
-  const value = chooseReading(name, shape, given)
-  if (value === undefined) return { reason: `expected ${shape.describe()}` }
-  return typeof value === 'object' && !(value instanceof Uint8Array)
-    ? convertFields(shape, value as object, depth)
-    : { value }
+
+  const value = chooseReading(name, shape, given, depth)
+  if (value === undefined) {
+    const needsQuotes = typeof given === 'number' && depth > 0 && shape.allows(`${given}`)
+    return { reason: `expected ${shape.describe()}${needsQuotes ? ', so put the number in quotes' : ''}` }
+  }
+  if (typeof value !== 'object' || value instanceof Uint8Array) return { value }
+
+  if (hasOversizedNumber(toText(given) ?? '')) {
+    return {
+      reason: 'its JSON has a number that would lose digits. If it is a string or a bigint, put it in quotes',
+    }
+  }
+  return convertFields(shape, value as object, depth)
 }
 
-function chooseReading(name: string, shape: Shape, given: unknown): unknown {
+function chooseReading(name: string, shape: Shape, given: unknown, depth: number): unknown {
   // In a union of a number and a URL, '10' is the number, although the URL is a string, too.
   const isFinal = shape.allows(given) && !(typeof given === 'string' && shape.hasFormat)
-  return isFinal ? given : listReadings(name, given).find((reading) => shape.allows(reading))
+  if (isFinal) return given
+
+  return listReadings(name, given).find(
+    (reading) => shape.allows(reading) && !guessesDigits(given, reading, depth),
+  )
+}
+
+/**
+ * Whether a reading depends on how a number was written, which is no longer known. 1.1 may have been `1.10`, and inside
+ * JSON, even 1000 may have been `1e3`.
+ */
+function guessesDigits(given: unknown, reading: unknown, depth: number): boolean {
+  if (typeof given !== 'number') return false
+  return !Number.isSafeInteger(given) || (depth > 0 && typeof reading === 'string')
+}
+
+/** Whether valid JSON contains a number that `toNumber` rejects. `JSON.parse` silently rounds such a number. */
+function hasOversizedNumber(json: string): boolean {
+  const withoutStrings = json.replaceAll(/\\./g, '').replaceAll(/"[^"]*"/g, '')
+  const numbers = withoutStrings.match(/\d[\d.e+-]*/gi) ?? []
+  return numbers.some((text) => toNumber(text) === undefined)
 }
 
 /** Deeper JSON could exhaust the stack. */
@@ -39,7 +68,7 @@ function convertFields(shape: Shape, container: object, depth: number): Conversi
   if (depth === depthMax) return { reason: `its JSON has more than ${depthMax} levels` }
   const fields = new Map(Object.entries(container))
   const fits = (name: string, below: Shape): boolean =>
-    fields.get(name) === null || chooseReading(name, below, fields.get(name)) !== undefined
+    fields.get(name) === null || chooseReading(name, below, fields.get(name), depth + 1) !== undefined
   const own = shape.narrow([...fields.keys()], fits)
   for (const name of fields.keys()) {
     const { value, reason } = convertValue(name, own.at(name), fields.get(name), depth + 1)

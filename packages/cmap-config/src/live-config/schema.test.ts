@@ -54,6 +54,45 @@ test('a number becomes a bigint if the schema expects one', async () => {
   assert.equal((await read(schema, { a: '18446744073709551615', b: 5 })).value, { a: 2n ** 64n - 1n, b: 5n })
 })
 
+test('a number in JSON is rejected if it would change, and the advised quotes keep its digits', async () => {
+  const long = '912345678901234567'
+  const cases: readonly [schema: z.ZodType, digits: string, quoted: unknown][] = [
+    [z.string(), long, long],
+    [z.string(), '1.10', '1.10'],
+    [z.string(), '1.0', '1.0'],
+    [z.string(), '1e3', '1e3'],
+    [z.enum(['1.1', '1.10']), '1.10', '1.10'],
+    [z.bigint(), long, BigInt(long)],
+    [z.union([z.number(), z.string()]), `-${long}`, `-${long}`],
+    [z.unknown(), '1e999', '1e999'],
+    [z.preprocess(String, z.string()), long, long],
+  ]
+  for (const [item, digits, quoted] of cases) {
+    const schema = z.object({ list: z.array(item), section: z.object({ ids: z.record(z.string(), item) }) })
+    const readJson = (json: string) =>
+      read(schema, { list: `[${json}]`, section: `{"ids": {"a\\"": ${json}}}` })
+
+    const { refused, reasons } = await readJson(digits)
+    equal(refused, ['list', 'section'], digits)
+    for (const reason of reasons) assert.match(reason, 'quotes')
+
+    equal((await readJson(`"${digits}"`)).value, { list: [quoted], section: { ids: { 'a"': quoted } } })
+  }
+})
+
+test('JSON may contain any number that a separate key may contain', async () => {
+  const schema = z.object({ list: z.array(z.number()) })
+
+  equal((await read(schema, { list: '[1.10, 1e21, 0.12345678901234567890]' })).refused, [])
+  equal((await read(schema, { list: '[912345678901234567]' })).refused, ['list'])
+})
+
+test('a floating-point number becomes neither a string nor a bigint, because its digits are unknown', async () => {
+  const schema = z.object({ version: z.string(), id: z.bigint() })
+
+  equal((await read(schema, { version: 1.1, id: 2 ** 60 })).refused, ['id', 'version'])
+})
+
 test('at the start, the default replaces a refused value', async () => {
   const { value, refused, reasons } = await read(service, { size: '5000', fast: 'maybe' })
   assert.equal(value, { size: 100, name: 'none', fast: false })
@@ -162,7 +201,8 @@ const conversions: Record<string, readonly [string, z.ZodType, ...(readonly [unk
     'a',
     z.string(),
     ['5\n', '5\n'],
-    [2.5, '2.5'],
+    [25, '25'],
+    [2.5, rejected],
     [Uint8Array.of(53), '5'],
     [Uint8Array.of(255), rejected],
   ],
