@@ -28,6 +28,28 @@ async function callAll(scene: Scene): Promise<void> {
   for (const [name, call] of Object.entries(calls)) assert.equal(await scene.attempt(call), 'ok', name)
 }
 
+async function checkFailOverAfterSlowCommit(
+  scene: Scene,
+  followedBy: 'a fast commit' | 'idleness',
+): Promise<void> {
+  const { submit } = connect<Simulated>(scene.options.urls, scene.options).part('ledger')
+  const others = connect<Simulated>(scene.cluster.urls('direct', 2), scene.options).part('ledger')
+  await submit.add('a')
+
+  slowDisks(scene)
+  await others.submit.add('a')
+  await scene.cluster.clock.advance(10_000)
+  scene.cluster.diskDelaysMs.clear()
+
+  if (followedBy === 'a fast commit') await others.submit.add('a')
+  else await scene.cluster.clock.advance(10_000)
+
+  await scene.cluster.pauseDaemon(1)
+  const startMs = performance.now()
+  await submit.add('a')
+  assert.ok(performance.now() - startMs < 2_500, `The fail-over took ${performance.now() - startMs} ms`)
+}
+
 export const slownessScenarios: Readonly<Record<string, () => Promise<void>>> = {
   ...Object.fromEntries(
     Object.entries({ disks: slowDisks, links: slowLinks }).map(([name, slowDown]) => [
@@ -65,21 +87,12 @@ export const slownessScenarios: Readonly<Record<string, () => Promise<void>>> = 
       .catch(() => assert.fail(`Only ${grantCount} locks are granted`))
   }),
 
-  'after a slow phase, a client leaves a node whose daemon hangs as fast as before': scenario(
+  'after a slow phase, a client leaves a node whose daemon hangs as fast as before': scenario(once, (scene) =>
+    checkFailOverAfterSlowCommit(scene, 'a fast commit'),
+  ),
+
+  'one slow commit does not delay the fail-over of a group that has been idle since': scenario(
     once,
-    async (scene) => {
-      const { submit } = connect<Simulated>(scene.options.urls, scene.options).part('ledger')
-      const others = connect<Simulated>(scene.cluster.urls('direct', 2), scene.options).part('ledger')
-      await submit.add('a')
-      slowDisks(scene)
-      await others.submit.add('a')
-      await scene.cluster.clock.advance(10_000)
-      await scene.cluster.repair()
-      await others.submit.add('a')
-      await scene.cluster.pauseDaemon(1)
-      const startMs = performance.now()
-      await submit.add('a')
-      assert.ok(performance.now() - startMs < 2_500, `The fail-over took ${performance.now() - startMs} ms`)
-    },
+    (scene) => checkFailOverAfterSlowCommit(scene, 'idleness'),
   ),
 }

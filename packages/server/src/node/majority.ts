@@ -35,8 +35,8 @@ export class Majority {
   #silenceMs = 0
   /** True if the replica believes in its majority, but the silence has lasted too long. */
   #isDeaf = false
-  /** How long the last read took, unless an entry has been applied since. */
-  #probeMs = 0
+  /** How long the last read took; `null` if the group was not idle then, or has applied an entry since. */
+  #probeMs: number | null = null
   /** Aborts the open read; `null` if there is none. */
   #probing: AbortController | null = null
 
@@ -67,7 +67,8 @@ export class Majority {
 
   /** How long the group has recently needed to commit an entry, or to confirm a read if it is idle, in milliseconds (C2.7). */
   get latencyMs(): number {
-    return Math.max(this.#replica.commitMs, this.#probeMs)
+    // The newer measurement counts. In an idle group, one slow commit would otherwise extend the deadlines for ever.
+    return this.#probeMs ?? this.#replica.commitMs
   }
 
   /** Calls `listener` whenever `isPresent` may have changed, until the returned function is called. */
@@ -91,7 +92,7 @@ export class Majority {
     const { primary, applied, failureDetectionMs } = this.#replica.status
     if (!primary) return
     if (applied === this.#applied) this.#silenceMs += tickMs
-    else this.#hear(0)
+    else this.#hear(null)
     this.#applied = applied
     const { failureDetections, msMin } = silenceMax
     const limitMs = Math.max(failureDetections * failureDetectionMs, msMin, this.#graceMs())
@@ -107,7 +108,10 @@ export class Majority {
     const startMs = performance.now()
     try {
       await this.#replica.probe({ deadlineMs: silenceMax.msMin, signal: this.#probing.signal })
-      this.#hear(performance.now() - startMs)
+      // A read waits for no disk, so it says nothing about a group that is silent because its disks are still writing.
+      const { stored, applied } = this.#replica.status
+      const isIdle = stored === null || stored.last + stored.waiting.entries <= applied
+      this.#hear(isIdle ? performance.now() - startMs : null)
     } catch (error) {
       // After a read that has failed, the silence continues, and the next tick sends another.
       if (!(error instanceof QuorateError)) throw error
@@ -116,7 +120,7 @@ export class Majority {
     }
   }
 
-  #hear(probeMs: number): void {
+  #hear(probeMs: number | null): void {
     this.#probeMs = probeMs
     this.#silenceMs = 0
     if (this.#isDeaf && this.#replica.isPrimary) this.#regain()
