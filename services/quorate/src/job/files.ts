@@ -135,7 +135,8 @@ export function importCommand(group: Command, io: Io): void {
 
 /** Returns the files of a directory that cron reads. Returns any other path unchanged. */
 async function listCrontabs(path: string, io: Io): Promise<string[]> {
-  if (path === '-' || !statSync(path, { throwIfNoEntry: false })?.isDirectory()) return [path]
+  // The path may be a pipe. After a stat of one without `bigint`, Node.js 20 can fail in its next import.
+  if (path === '-' || !statSync(path, { bigint: true, throwIfNoEntry: false })?.isDirectory()) return [path]
   const files = (await readdir(path)).sort().map((name) => join(path, name))
   // Debian's cron skips names with a dot in /etc/cron.d, such as backup.dpkg-old. The name of a user may have one.
   const isRead = (file: string): boolean =>

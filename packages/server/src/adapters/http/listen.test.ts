@@ -1,7 +1,8 @@
 // In a worker of node:cluster, as under pm2, the primary process listens instead, unless a listener is `exclusive`.
 
 import { rejects } from 'node:assert'
-import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { readdirSync, readFileSync, realpathSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
+import { createRequire } from 'node:module'
 import { createServer } from 'node:net'
 import { dirname, join } from 'node:path'
 import { temporaryFolder } from '@quorate/test-support/temporary-folder'
@@ -65,6 +66,33 @@ test('every server of the packages listens exclusively', () => {
     calls.filter((call) => !call.includes('exclusive: true')),
     [],
   )
+})
+
+test('symbolic links still resolve after a socket file was created or deleted', async () => {
+  const folder = realpathSync(temporaryFolder('links'))
+  const require = createRequire(import.meta.url)
+
+  /** Prepares a module behind a link, as pnpm installs them. Returns a check that Node.js finds its real path. */
+  function linkModule(name: string): () => void {
+    const module = join(folder, `${name}.cjs`)
+    const link = join(folder, `link-to-${name}.cjs`)
+    writeFileSync(module, '')
+    symlinkSync(module, link)
+    return () => equal(require.resolve(link), module)
+  }
+
+  const checkAfterListen = linkModule('listen')
+  const checkAfterClose = linkModule('close')
+  // The bug needs a folder that Node.js has resolved before.
+  linkModule('first')()
+
+  const close = await listenPrivately(createServer(), join(folder, 'socket'))
+  try {
+    checkAfterListen()
+  } finally {
+    close()
+  }
+  checkAfterClose()
 })
 
 test.run()

@@ -4,7 +4,7 @@
 // It would pass the connections to one port on to different nodes.
 
 import { once } from 'node:events'
-import { chmodSync, linkSync, mkdtempSync, rmSync, statSync } from 'node:fs'
+import { chmodSync, linkSync, mkdtempSync, rmdirSync, statSync, unlinkSync } from 'node:fs'
 import { type AddressInfo, connect, isIP, isIPv6, type Server } from 'node:net'
 import { dirname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
@@ -55,13 +55,13 @@ export async function listenPrivately(server: Server, path: string): Promise<() 
     // Two services on this host may have the same path by mistake. If the second replaced the socket of the first,
     // `quorate force` could reach the wrong group.
     if (await isListening(path)) throw new Error(`Another process listens at ${path}. Choose another path`)
-    rmSync(path, { force: true })
+    removeSocket(path)
   }
   // `listen` creates the file with the process's umask, and other users could connect before a chmod(2). The socket
   // therefore starts in a folder that they cannot enter. Unlike a rename, the link never replaces another file.
   const folder = mkdtempSync(`${dirname(path)}/.`)
+  const hidden = join(folder, 's')
   try {
-    const hidden = join(folder, 's')
     if ([path, hidden].some((each) => Buffer.byteLength(each) > pathBytesMax))
       throw new Error(
         `The path of the socket ${path} is too long. Choose one of at most ${pathBytesMax - 8} bytes`,
@@ -73,11 +73,24 @@ export async function listenPrivately(server: Server, path: string): Promise<() 
     server.close()
     throw error
   } finally {
-    rmSync(folder, { recursive: true })
+    removeSocket(hidden)
+    rmdirSync(folder)
   }
   return () => {
-    if (server.listening) rmSync(path, { force: true })
+    if (server.listening) removeSocket(path)
     server.close()
+  }
+}
+
+/**
+ * Deletes a socket file, if it exists. `rmSync` would stat it first, and after a stat of a socket, Node.js 20 fails to
+ * follow symbolic links in its next import.
+ */
+function removeSocket(path: string): void {
+  try {
+    unlinkSync(path)
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
   }
 }
 
