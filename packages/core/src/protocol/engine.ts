@@ -41,7 +41,7 @@ import { onInstall } from './round/install.ts'
 import { onPrepare } from './round/promise.ts'
 import { refuse } from './round/refuse.ts'
 import { holdBackMs, notePause } from './round/slow-members.ts'
-import { isImpostor, noteClaim } from './round/strangers.ts'
+import { isImpostor, noteClaim, reportConflict } from './round/strangers.ts'
 import { mayTakeOver, rankOf, resetTakeover } from './round/takeover.ts'
 import { noteHold, onTrial, onTried, requestTrial } from './round/trial.ts'
 import { isUpgradeRoundDue } from './round/upgrade.ts'
@@ -212,6 +212,7 @@ function receive(state: State, received: Received): void {
   if ('voters' in message && isImpostor(state, from, message)) return
   if ('voters' in message) noteClaim(state, from, message)
   dispatch(receivers, state, received)
+  if ('voters' in message) reportConflict(state)
 }
 
 function onApplied(state: State, applied: AppliedInput): void {

@@ -133,6 +133,8 @@ export type Notice =
   | { readonly notice: 'restored'; readonly index: Index }
   /** The group continues the forced or restored log of the nodes in `intact`, which most voters lack (R5.20). */
   | { readonly notice: 'intact-minority'; readonly intact: readonly number[] }
+  /** Members of the view have different histories, and each side may be serving clients (R5.25, R5.51). */
+  | { readonly notice: 'conflict'; readonly conflict: Conflict }
   /** The coordinator ignores these nodes, because they cannot run the agreed versions (R5.33). */
   | ({ readonly notice: 'left-out' } & Unable)
   /** The group keeps its version, because these nodes have other names for the next one than the rest (R5.42). */

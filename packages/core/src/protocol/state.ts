@@ -23,7 +23,7 @@ import type {
 } from '../wire/messages.ts'
 import type { Force, VoterChange } from './input.ts'
 import { Log, type LogStart } from './log.ts'
-import type { Obstacle, Output } from './output.ts'
+import type { Conflict, Obstacle, Output } from './output.ts'
 import { Random } from './random.ts'
 
 export interface ViewState {
@@ -399,6 +399,8 @@ export class State {
   readonly leaving: Map<number, Incarnation> = new Map()
   /** Why there is no epoch, as last reported. */
   obstacle: Obstacle | null = null
+  /** The conflict that was last reported in this view. */
+  reportedConflict: Conflict | null = null
 
   // Rounds
   highestBallotNumber: number

@@ -7,7 +7,7 @@ import { allVoters, type GroupId, sameGroup, sameVoters, unite } from '../../mod
 import { type Process, sameMember } from '../../model/identity.ts'
 import { noVersions } from '../../model/versions.ts'
 import type { Install, Prepare, PromiseMessage, Refuse } from '../../wire/messages.ts'
-import { type Conflict, reportObstacle } from '../output.ts'
+import { type Conflict, notify, reportObstacle } from '../output.ts'
 import {
   type Claim,
   memberKey,
@@ -65,6 +65,15 @@ export function findStrangers(state: State): ReadonlyMap<number, Claim> {
 export function findConflict(state: State): Conflict | null {
   const strangers = explainStrangers(state, unite([...findStrangers(state).keys()]))
   return explainSplit(state) ?? (strangers.data === 'both' ? strangers : null)
+}
+
+/** Warns of a new conflict. A side that keeps working has no obstacle, so nothing else would tell its operator. */
+export function reportConflict(state: State): void {
+  const conflict = findConflict(state)
+  if (conflict === null || JSON.stringify(conflict) === JSON.stringify(state.reportedConflict)) return
+
+  state.reportedConflict = conflict
+  notify(state, { notice: 'conflict', conflict })
 }
 
 /** Returns the obstacle for strangers on these nodes. If some of them have data, it names only those. */

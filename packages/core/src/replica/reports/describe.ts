@@ -46,7 +46,7 @@ function describeUnable({ needed: { machine, protocol }, nodeids, names }: Unabl
 
 const chooseGroup =
   'back up both, and compare their data. Keep the group that clients have used. Only then move the ' +
-  'data directories of the other group away, and restart its nodes'
+  'data directories of the other group away, and restart its nodes with a list of voters that includes those of the group that you keep'
 
 /** The side without data is the one that must change. */
 function describeStrangers({ nodeids, data, policy }: Extract<Obstacle, { reason: 'strangers' }>): string {
@@ -188,7 +188,10 @@ export function describeObstacle(obstacle: Obstacle, cli?: string): string {
 
 type WithoutText = Exclude<Warning, { readonly text: string }>
 type WarningTexts = {
-  readonly [Name in WithoutText['notice']]: (warning: Extract<WithoutText, { notice: Name }>) => string
+  readonly [Name in WithoutText['notice']]: (
+    warning: Extract<WithoutText, { notice: Name }>,
+    cli?: string,
+  ) => string
 }
 
 const impureReducer =
@@ -199,6 +202,8 @@ const warningTexts: WarningTexts = {
   'intact-minority': ({ intact }) =>
     `The group continues with the forced or restored data of ${nodes(intact)}, which most voters do not have. This is ` +
     'expected right after a force or a restore. Anything that the other voters confirmed in the meantime is lost.',
+  conflict: ({ conflict }, cli) =>
+    `Replicas of this name may be confirming different commands, because ${describeObstacle(conflict, cli)}.`,
   'left-out': (unable) => `A member is left out of the group, because ${describeUnable(unable)}.`,
   'upgrade-blocked': ({ needed, nodeids, names = { added: [], removed: [] } }) =>
     `The group keeps its version, because the definition of machine version ${needed.machine} on ${nodes(nodeids)} ` +
@@ -226,9 +231,13 @@ const warningTexts: WarningTexts = {
     "role: 'learner' (`ss -xlp | grep quorate-vote` shows the other process).",
 }
 
-/** Describes a warning in one or more sentences. */
-export function describeWarning(warning: Warning): string {
+/**
+ * Describes a warning in one or more sentences.
+ *
+ * @param cli as for `describeObstacle`
+ */
+export function describeWarning(warning: Warning, cli?: string): string {
   if ('text' in warning) return warning.text
-  const describe = warningTexts[warning.notice] as (warning: Warning) => string
-  return describe(warning)
+  const describe = warningTexts[warning.notice] as (warning: Warning, cli?: string) => string
+  return describe(warning, cli)
 }

@@ -2,6 +2,7 @@
 
 import { formatBytes } from '@quorate/client/internal'
 import { describeWarning, type Replica, type ReplicaEventMap } from '@quorate/core'
+import { cliName } from '../../service/cli-name.ts'
 import type { NewEvent } from '../../service/reports.ts'
 import type { GroupStatus } from './group-status.ts'
 import { logQuorum, nameNodes } from './operator-messages.ts'
@@ -28,7 +29,7 @@ export function recordReplica(
   }
   replica.on('warning', (warning) => {
     const { error, ...facts } = { error: undefined, ...warning }
-    record({ kind: 'warning', level: 'warn', message: describeWarning(warning), facts, error })
+    record({ kind: 'warning', level: 'warn', message: describeWarning(warning, cliName()), facts, error })
   })
   replica.on('transfer', (transfer) => {
     const event = describeTransfer(replica.status.self.nodeid, transfer)

@@ -78,6 +78,7 @@ const rules: { readonly [Notice in Warning['notice']]: Rule<Extract<Warning, { n
   }),
   // disk.ts finds the archive in the storage.
   archived: 'status',
+  conflict: 'status',
   diverged: 'status',
   // The member that is left out reports that it takes no part.
   'left-out': 'status',
