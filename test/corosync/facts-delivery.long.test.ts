@@ -1,8 +1,7 @@
 // Guarantees of Corosync about delivered messages, and their limits. "A member delivers a message" means that it
 // receives the message from Corosync. Each test shows one fact.
 //
-// F4 of docs/protocol is about messages that are lost while a ring breaks. It has no test, because a test would have
-// to lose single packets in the last moments of a ring.
+// facts-gaps.long.test.ts covers the messages that are lost when the ring changes.
 
 import { CorosyncCluster } from '@quorate/testkit'
 import { equal, is, ok } from 'uvu/assert'

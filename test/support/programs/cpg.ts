@@ -100,12 +100,12 @@ const cpgOperations = {
     const bytes = Buffer.alloc(length)
     return Array.from({ length: count }, () => handle(name).mcast(bytes)).filter(Boolean).length
   },
-  /** Multicasts PREFIX0, PREFIX1, … about every millisecond, until `stopStream`. */
-  stream(name: string, prefix: string) {
+  /** Multicasts PREFIX0, PREFIX1, … about every millisecond, until `stopStream`. Spaces pad them to `length`. */
+  stream(name: string, prefix: string, length = 0) {
     let next = 0
     const send = (): void => {
       const text = `${prefix}${next}`
-      if (!handle(name).mcast(Buffer.from(text))) return
+      if (!handle(name).mcast(Buffer.from(text.padEnd(length)))) return
       next++
       report({ type: 'sent', name, text })
     }
@@ -134,6 +134,10 @@ const cpgOperations = {
   dispatchOn(name: string, text: string) {
     const dispatch = (): unknown => codeOf(() => handle(name).dispatch('ALL'))
     reactions.set(`${name} ${text}`, () => report({ type: dispatch(), name }))
+  },
+  /** Multicasts `response` from within the delivery of `text`, or as soon afterwards as the daemon accepts it. */
+  respondOn(name: string, text: string, response: string) {
+    reactions.set(`${name} ${text}`, () => void mcastPatiently(name, Buffer.from(response)))
   },
   throwOn(name: string, text: string) {
     reactions.set(`${name} ${text}`, () => {
