@@ -160,6 +160,18 @@ test('a message of one fragment is complete at once', () => {
   equal(addAll(new Reassembly(100), ann, fragment(1, 0, 1, 'all')), ['all'])
 })
 
+test('a completed message is remembered across a partition, until its sender leaves the group', () => {
+  const reassembly = new Reassembly(100)
+  const message = fragment(1, 0, 1, 'all')
+  reassembly.add(ann, message)
+
+  reassembly.forget([{ ...ann, reason: 'node-lost' }])
+  equal(addAll(reassembly, ann, message), [undefined])
+
+  reassembly.forget([{ ...ann, reason: 'left' }])
+  equal(addAll(reassembly, ann, message), ['all'])
+})
+
 test('fragments of different senders are not mixed', () => {
   const reassembly = new Reassembly(100)
   reassembly.add(ann, fragment(1, 0, 2, 'a'))

@@ -10,6 +10,7 @@
 
 import { isIP } from 'node:net'
 import type { Member } from '@quorate/core'
+import type { Departed } from '@quorate/core/ports'
 
 const version = 1
 const magic = Uint8Array.of(0x51, 0x63, version)
@@ -23,7 +24,7 @@ export const packLengthBytes = 4
 
 export const wholeHeader: Uint8Array = Uint8Array.of(...magic, 0)
 
-/** A part of a long message. `number` counts the sender's attempts to send long messages. */
+/** A part of a long message. `number` identifies the message, and stays the same if the sender starts over. */
 export interface Fragment {
   readonly type: 'fragment'
   readonly number: number
@@ -158,18 +159,24 @@ interface Unfinished {
 const bytesPerPart = 4096
 const extraParts = 64
 
+const nameOf = ({ nodeid, pid }: Member): string => `${nodeid}:${pid}`
+
 /**
  * Joins the fragments of long messages.
  *
  * A message is delivered only if all its fragments arrive in one view. With each view, every member drops its
- * unfinished messages, and their senders start over from the first fragment (send-queue.ts). Views and fragments have
- * the same order at all members, so all of them deliver the same messages, unless a gap hides a fragment or a view from
- * some of them (guarantees 4 and 8 of `Transport`).
+ * unfinished messages, and their senders start over from the first fragment (send-queue.ts).
+ *
+ * A member can skip that view in a gap (F4), and so complete a message that its sender then repeats. It recognizes the
+ * repetition by the message's number.
  */
 export class Reassembly {
   readonly #messageBytesMax: number
   readonly #partsMax: number
   readonly #unfinished = new Map<string, Unfinished>()
+
+  /** Number of the last completed message, by sender. */
+  readonly #lastCompleted = new Map<string, number>()
 
   constructor(messageBytesMax: number) {
     this.#messageBytesMax = messageBytesMax
@@ -185,7 +192,9 @@ export class Reassembly {
 
   /** Adds the next fragment from a member. Returns the message if it is complete now. */
   add(from: Member, fragment: Fragment): Uint8Array | undefined {
-    const sender = `${from.nodeid}:${from.pid}`
+    const sender = nameOf(from)
+    if (this.#lastCompleted.get(sender) === fragment.number) return undefined
+
     const message = this.#continue(sender, fragment)
     if (message === undefined) return undefined
     message.parts.push(fragment.part)
@@ -193,7 +202,17 @@ export class Reassembly {
     const isTooLarge = message.bytes > this.#messageBytesMax || message.parts.length > this.#partsMax
     const isComplete = message.parts.length === message.count
     if (isTooLarge || isComplete) this.#unfinished.delete(sender)
-    return isComplete && !isTooLarge ? Buffer.concat(message.parts, message.bytes) : undefined
+    if (isTooLarge || !isComplete) return undefined
+
+    this.#lastCompleted.set(sender, message.number)
+    return Buffer.concat(message.parts, message.bytes)
+  }
+
+  /** Forgets the senders that are gone for good. A sender on a lost node may still return and repeat its message. */
+  forget(departed: readonly Departed[]): void {
+    for (const member of departed) {
+      if (member.reason !== 'node-lost') this.#lastCompleted.delete(nameOf(member))
+    }
   }
 
   /** Drops all unfinished messages. Called with each view. */

@@ -5,6 +5,7 @@
 // take them yet. A membership does not survive the death of the daemon, so channel.ts creates a new one when the daemon
 // is back.
 
+import { randomInt } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { markAsUntransferable } from 'node:worker_threads'
 import type { Member } from '@quorate/core'
@@ -90,7 +91,10 @@ export class Membership {
     const { atomicBytesMax } = cpg
     const packBytesMax = Math.min(options.packBytesMax, atomicBytesMax)
     const limits = { ...options, atomicBytesMax, packBytesMax }
-    this.#queue = new SendQueue((buffers) => this.#multicast(buffers), limits)
+
+    // Receivers may remember a message number from an earlier membership with the same pid.
+    const firstNumber = randomInt(2 ** 32)
+    this.#queue = new SendQueue((buffers) => this.#multicast(buffers), limits, firstNumber)
   }
 
   static async open(options: MembershipOptions, listener: MembershipListener): Promise<Membership> {
@@ -194,6 +198,7 @@ export class Membership {
       this.#firstView?.resolve()
     }
     this.#reassembly.reset()
+    if (view.type === 'view') this.#reassembly.forget(view.left)
     this.#emit(view)
     if (view.type === 'view') this.#direct?.viewChanged(view.members)
     this.#queue.viewChanged()
@@ -230,7 +235,7 @@ export class Membership {
     const bytes = this.#reassembly.add(from, fragment)
     if (bytes !== undefined) this.#emit({ type: 'message', from, bytes })
     if (!this.#isSelf(from)) return
-    this.#queue.delivered(fragment.number, bytes !== undefined)
+    this.#queue.delivered(fragment, bytes !== undefined)
     this.#flush()
   }
 

@@ -1,7 +1,7 @@
 import type { Member } from '@quorate/core'
 import { test } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
-import { decodeFrame, fragmentHeaderBytes, Reassembly, wholeHeaderBytes } from './frames.ts'
+import { decodeFrame, type Fragment, fragmentHeaderBytes, Reassembly, wholeHeaderBytes } from './frames.ts'
 import { SendQueue, type SendQueueLimits } from './send-queue.ts'
 
 /** Messages of up to 16 bytes are sent whole. Longer ones are sent in fragments of up to 4 bytes. */
@@ -14,6 +14,7 @@ class Daemon {
   attempts = 0
   /** Accepted CPG messages: a whole message as its text, a fragment as number:index/count=part, a pack as text+text. */
   readonly taken: string[] = []
+  readonly fragments: Fragment[] = []
   readonly queue: SendQueue
 
   constructor(limits: Partial<SendQueueLimits> = {}) {
@@ -32,6 +33,7 @@ class Daemon {
     if (frame?.type === 'whole') this.taken.push(Buffer.from(frame.bytes).toString())
     if (frame?.type === 'pack') this.taken.push(frame.messages.map((bytes) => Buffer.from(bytes)).join('+'))
     if (frame?.type === 'fragment') {
+      this.fragments.push(frame)
       const { number, index, count, part } = frame
       this.taken.push(`${number}:${index}/${count}=${Buffer.from(part)}`)
     }
@@ -40,8 +42,9 @@ class Daemon {
 }
 
 const long = 'abcdefghijklmnopq'
-const firstAttempt = ['1:0/5=abcd', '1:1/5=efgh', '1:2/5=ijkl', '1:3/5=mnop', '1:4/5=q']
-const secondAttempt = firstAttempt.map((fragment) => fragment.replace('1:', '2:'))
+const attempt = ['1:0/5=abcd', '1:1/5=efgh', '1:2/5=ijkl', '1:3/5=mnop', '1:4/5=q']
+const firstFragment = { number: 1, index: 0 }
+const lastFragment = { number: 1, index: 4 }
 
 test('a message that fits into one CPG message is sent at once', () => {
   const daemon = new Daemon()
@@ -140,18 +143,18 @@ test('thousands of waiting messages are sent in order', () => {
 test('a long message is sent in as few fragments as possible', () => {
   const daemon = new Daemon()
   is(daemon.send(long), true)
-  equal(daemon.taken, firstAttempt)
+  equal(daemon.taken, attempt)
 })
 
 test('later messages wait until the last fragment was delivered', () => {
   const daemon = new Daemon()
   daemon.send(long)
   daemon.send('after')
-  equal([daemon.taken, daemon.queue.empty, daemon.queue.needsFlush], [firstAttempt, false, false])
-  for (let i = 0; i < 4; i++) daemon.queue.delivered(1, false)
-  equal(daemon.taken, firstAttempt)
-  daemon.queue.delivered(1, true)
-  equal([daemon.taken, daemon.queue.empty], [[...firstAttempt, 'after'], true])
+  equal([daemon.taken, daemon.queue.empty, daemon.queue.needsFlush], [attempt, false, false])
+  for (let i = 0; i < 4; i++) daemon.queue.delivered({ number: 1, index: i }, false)
+  equal(daemon.taken, attempt)
+  daemon.queue.delivered(lastFragment, true)
+  equal([daemon.taken, daemon.queue.empty], [[...attempt, 'after'], true])
 })
 
 test('a long message pauses while the daemon refuses fragments', () => {
@@ -161,23 +164,23 @@ test('a long message pauses while the daemon refuses fragments', () => {
   equal([daemon.taken.length, daemon.queue.needsFlush], [2, true])
   daemon.room = 9
   daemon.queue.flush()
-  equal([daemon.taken, daemon.queue.needsFlush], [firstAttempt, false])
+  equal([daemon.taken, daemon.queue.needsFlush], [attempt, false])
 })
 
 test('a long message counts as queued until its last fragment was delivered', () => {
   const daemon = new Daemon({ queueBytesMax: long.length })
   daemon.send(long)
   equal([daemon.send('a'), daemon.queue.hasRoomFor(1)], [false, false])
-  daemon.queue.delivered(1, true)
+  daemon.queue.delivered(lastFragment, true)
   equal([daemon.queue.hasRoomFor(1), daemon.send(long), daemon.send('a')], [true, true, false])
 })
 
 test('a view that interrupts a long message restarts it from the first fragment', () => {
   const daemon = new Daemon()
   daemon.send(long)
-  daemon.queue.delivered(1, false)
+  daemon.queue.delivered(firstFragment, false)
   daemon.queue.viewChanged()
-  equal(daemon.taken, [...firstAttempt, ...secondAttempt])
+  equal(daemon.taken, [...attempt, ...attempt])
 })
 
 test('a view does not restart a long message if none of its fragments was delivered', () => {
@@ -185,34 +188,34 @@ test('a view does not restart a long message if none of its fragments was delive
   daemon.send(long)
   daemon.queue.viewChanged()
   daemon.queue.viewChanged()
-  equal(daemon.taken, firstAttempt)
-  daemon.queue.delivered(1, true)
+  equal(daemon.taken, attempt)
+  daemon.queue.delivered(lastFragment, true)
   is(daemon.queue.empty, true)
 })
 
 test('a view restarts a long message again only after one of its new fragments was delivered', () => {
   const daemon = new Daemon()
   daemon.send(long)
-  daemon.queue.delivered(1, false)
+  daemon.queue.delivered(firstFragment, false)
   daemon.queue.viewChanged()
   // The remaining fragments of the first attempt arrive in the new view and are ignored.
-  daemon.queue.delivered(1, false)
+  daemon.queue.delivered({ number: 1, index: 1 }, false)
   daemon.queue.viewChanged()
-  equal(daemon.taken, [...firstAttempt, ...secondAttempt])
-  daemon.queue.delivered(2, false)
+  equal(daemon.taken, [...attempt, ...attempt])
+  daemon.queue.delivered(firstFragment, false)
   daemon.queue.viewChanged()
-  is(daemon.taken.length, 3 * firstAttempt.length)
+  is(daemon.taken.length, 3 * attempt.length)
 })
 
 test('a view also restarts a long message that was only partly sent', () => {
   const daemon = new Daemon()
   daemon.room = 2
   daemon.send(long)
-  daemon.queue.delivered(1, false)
+  daemon.queue.delivered(firstFragment, false)
   daemon.queue.viewChanged()
   daemon.room = 99
   daemon.queue.flush()
-  equal(daemon.taken, [...firstAttempt.slice(0, 2), ...secondAttempt])
+  equal(daemon.taken, [...attempt.slice(0, 2), ...attempt])
 })
 
 test('a long message waits for the shorter ones before it', () => {
@@ -221,9 +224,25 @@ test('a long message waits for the shorter ones before it', () => {
   for (const text of ['first', long, 'last']) daemon.send(text)
   daemon.room = 99
   daemon.queue.flush()
-  equal(daemon.taken, ['first', ...firstAttempt])
-  daemon.queue.delivered(1, true)
-  equal(daemon.taken, ['first', ...firstAttempt, 'last'])
+  equal(daemon.taken, ['first', ...attempt])
+  daemon.queue.delivered(lastFragment, true)
+  equal(daemon.taken, ['first', ...attempt, 'last'])
+})
+
+test('a member that skipped the interrupting view in a gap delivers a restarted message only once', () => {
+  const sender = { nodeid: 1, pid: 1 }
+  const daemon = new Daemon()
+  daemon.send(long)
+  daemon.queue.delivered(firstFragment, false)
+  daemon.queue.viewChanged()
+
+  const receiver = new Reassembly(1000)
+  const receive = (fragments: readonly Fragment[]): string[] =>
+    fragments.flatMap((fragment) => receiver.add(sender, fragment)?.toString() ?? [])
+
+  equal(receive(daemon.fragments.slice(0, attempt.length)), [long])
+  receiver.reset() // The new ring's view.
+  equal(receive(daemon.fragments.slice(attempt.length)), [])
 })
 
 /** A pack has room for two messages of 2 bytes. */
@@ -274,9 +293,9 @@ test('a long message keeps its place between small ones', () => {
   const daemon = new Daemon({ packBytesMax: 16 })
   for (const text of ['a', 'b', long, 'c', 'd']) daemon.send(text)
   daemon.queue.flush()
-  equal(daemon.taken, ['a+b', ...firstAttempt])
-  daemon.queue.delivered(1, true)
-  equal(daemon.taken, ['a+b', ...firstAttempt, 'c+d'])
+  equal(daemon.taken, ['a+b', ...attempt])
+  daemon.queue.delivered(lastFragment, true)
+  equal(daemon.taken, ['a+b', ...attempt, 'c+d'])
 })
 
 // Random runs of send queues and reassembly on a simulated daemon. Members join and leave, a view can come between any
@@ -339,7 +358,7 @@ class Process {
     if (frame?.type !== 'fragment') return
     const message = this.#reassembly.add(from, frame)
     if (message !== undefined) this.#record(message)
-    if (from.pid === this.self.pid) this.#queue.delivered(frame.number, message !== undefined)
+    if (from.pid === this.self.pid) this.#queue.delivered(frame, message !== undefined)
   }
 
   #record(message: Uint8Array): void {

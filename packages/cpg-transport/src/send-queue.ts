@@ -1,6 +1,7 @@
 import {
   encodeFragmentHeader,
   encodePack,
+  type Fragment,
   fragmentHeaderBytes,
   packHeaderBytes,
   packLengthBytes,
@@ -31,7 +32,7 @@ interface LongMessage {
   readonly count: number
   /** Number of fragments sent. */
   sent: number
-  /** True once this process has received one of the fragments. The next view then restarts the message. */
+  /** True once this process has received this attempt's first fragment. The next view then restarts the message. */
   partlyDelivered: boolean
 }
 
@@ -52,11 +53,13 @@ export class SendQueue {
   /** Size of the waiting messages and of the long message in flight. */
   #bytes = 0
   #long: LongMessage | undefined
-  #lastNumber = 0
+  #nextNumber: number
   /** Whether the daemon rejected the last CPG message. */
   #rejected = false
 
-  constructor(multicast: Multicast, limits: SendQueueLimits) {
+  /** @param firstNumber the uint32 that identifies the first long message */
+  constructor(multicast: Multicast, limits: SendQueueLimits, firstNumber = 1) {
+    this.#nextNumber = firstNumber
     this.#multicast = (buffers) => {
       this.#rejected = !multicast(buffers)
       return !this.#rejected
@@ -112,10 +115,12 @@ export class SendQueue {
     }
   }
 
-  /** Called when a fragment of the long message `number` was delivered here. If `complete`, it was the last one. */
-  delivered(number: number, complete: boolean): void {
+  /** Called when one of our own fragments was delivered here. `complete` is true if it completed its message. */
+  delivered({ number, index }: Pick<Fragment, 'number' | 'index'>, complete: boolean): void {
     if (this.#long?.number !== number) return
-    this.#long.partlyDelivered = true
+
+    // Any other fragment could be left over from an interrupted attempt.
+    if (index === 0) this.#long.partlyDelivered = true
     if (!complete) return
     this.#bytes -= this.#long.bytes.length
     this.#long = undefined
@@ -125,7 +130,9 @@ export class SendQueue {
   /** Called after each view. Views make all members drop unfinished messages, so a partly delivered one starts over. */
   viewChanged(): void {
     if (this.#long?.partlyDelivered !== true) return
-    this.#begin(this.#long.bytes)
+
+    this.#long.sent = 0
+    this.#long.partlyDelivered = false
     this.flush()
   }
 
@@ -163,8 +170,8 @@ export class SendQueue {
 
   #begin(bytes: Uint8Array): void {
     const count = Math.ceil(bytes.length / this.#partBytes)
-    this.#lastNumber = (this.#lastNumber + 1) >>> 0
-    this.#long = { bytes, number: this.#lastNumber, count, sent: 0, partlyDelivered: false }
+    this.#long = { bytes, number: this.#nextNumber, count, sent: 0, partlyDelivered: false }
+    this.#nextNumber = (this.#nextNumber + 1) >>> 0
   }
 
   get #partBytes(): number {
