@@ -41,10 +41,31 @@ export async function checkCorosync(signal: AbortSignal): Promise<Verdicts> {
   if (program.end !== 'succeeded')
     return { corosync: failed(readReason(program), 'Install it: apt install corosync') }
   const { isSetUp, ...files } = await checkFiles(signal)
-  const corosync = ok(
-    `Corosync ${/version '(.*)'/.exec(program.output)?.[1] ?? 'of an unknown version'} is installed`,
-  )
+  const corosync = judgeVersion(program.output)
   return { corosync, ...files, ...(await checkDaemon(isSetUp, signal)) }
+}
+
+/** Older versions can lose a node's own messages when the ring changes, which breaks F1 of docs/protocol. */
+export const corosyncVersionMin = '3.1.6'
+
+/** @param output the output of `corosync -v` */
+export function judgeVersion(output: string): Verdict {
+  const version = /version '(\d+\.\d+\.\d+[^']*)'/.exec(output)?.[1]
+  if (version === undefined) {
+    return warning(
+      'Corosync is installed, but its version is unknown',
+      `Check that it is ${corosyncVersionMin} or newer`,
+    )
+  }
+
+  const isTooOld = version.localeCompare(corosyncVersionMin, 'en', { numeric: true }) < 0
+  if (isTooOld) {
+    return failed(
+      `Corosync ${version} is too old. It can lose messages when the ring changes, which puts confirmed writes at risk`,
+      `Upgrade Corosync to ${corosyncVersionMin} or newer, and restart it`,
+    )
+  }
+  return ok(`Corosync ${version} is installed`)
 }
 
 const log = 'see "journalctl --unit=corosync"'

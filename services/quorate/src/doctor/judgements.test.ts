@@ -1,9 +1,27 @@
 // Cases that the daemons of test/operations/doctor.long.test.ts do not show.
 
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { root } from '@quorate/test-support/workspace'
 import { test } from 'uvu'
 import { equal, is } from 'uvu/assert'
 import { judgeGroupClock } from './clocks.ts'
-import { judgeLatency, judgeLinks } from './corosync.ts'
+import { corosyncVersionMin, judgeLatency, judgeLinks, judgeVersion } from './corosync.ts'
+
+test('a Corosync before 3.1.6 fails, and an unknown version is a warning', () => {
+  const check = (version: string): string =>
+    judgeVersion(`Corosync Cluster Engine, version '${version}'`).result
+
+  for (const version of ['2.4.6', '3.0.10', '3.1.5', '3.1.5.12-abcd']) is(check(version), 'failed', version)
+  for (const version of ['3.1.6', '3.1.6-dirty', '3.1.10', '3.2.0', '10.0.0'])
+    is(check(version), 'ok', version)
+  is(check('UNKNOWN'), 'warning')
+})
+
+test('the Debian package requires the same Corosync version as doctor', () => {
+  const control = readFileSync(join(root, 'debian/control'), 'utf8')
+  is(/^Depends: corosync \(>= (.*)\),$/m.exec(control)?.[1], corosyncVersionMin)
+})
 
 test('a second link that is down fails, although the first one works', () => {
   const line = (node: number, link: number, connected: number): string =>
