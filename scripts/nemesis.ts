@@ -10,10 +10,10 @@ import {
   UsageError,
   wholeNumber,
 } from '@quorate/server/internal/command-line'
+import { withInitSettings } from '@quorate/test-support/init-settings'
 import { temporaryFolder } from '@quorate/test-support/temporary-folder'
 import { unpackCorosync } from '@quorate/test-support/unpack-corosync'
 import { clusterUnavailable, runNemesis } from '@quorate/testkit'
-import { totemSettings } from 'quorate'
 import { all } from '../test/nemesis/all/workload.ts'
 import { startBalancer } from '../test/nemesis/balancer.ts'
 import { jobs } from '../test/nemesis/jobs/workload.ts'
@@ -141,14 +141,7 @@ async function runAndReport(options: NemesisOptions, keep: boolean, json: boolea
     seededFault: fault,
   }
   const ran = await runNemesis({
-    cluster: {
-      ...kind.cluster,
-      nodes,
-      configure(conf, nodeid) {
-        conf.set('totem.fail_recv_const', totemSettings.fail_recv_const)
-        kind.cluster.configure?.(conf, nodeid)
-      },
-    },
+    cluster: withInitSettings({ ...kind.cluster, nodes }),
     durationMs,
     log: console.log,
     createWorkload: (cluster, journal) => {

@@ -37,7 +37,7 @@ const run = (...args: string[]): Promise<void> =>
 
 test('after 60 s of faults, the history is linearizable, and the replicas are equal and complete', async () => {
   // The first episode of this seed kills all nodes.
-  const durable = run('--nodes', '3', '--storage', '--change-voters', '--seed', '15')
+  const durable = run('--nodes', '3', '--storage', '--change-voters', '--seed', '48')
   await Promise.all([run('--nodes', '3'), run('--nodes', '5'), durable])
 })
 

@@ -100,7 +100,7 @@ test('each pair of nodes gets broken, and no partition separates it', () => {
   equal(connectedGroups([1, 2, 3], faults), [[1, 2, 3]])
 })
 
-const fine = { daemon: 'running', replica: 'running', link: null, direct: null, hasSmallMtu: false }
+const fine = { daemon: 'running', replica: 'running', link: null, direct: null, mtuBytes: 1500 }
 const slow: LinkFault = { kind: 'slow', nodes: [1, 2], delayMs: 5, jitterMs: 0, lossRatio: 0 }
 const lossy: LinkFault = { kind: 'lossy', nodes: [1], delayMs: 0, jitterMs: 0, lossRatio: 0.1 }
 const split = (...groups: number[][]): Fault => ({ kind: 'split', groups })
@@ -120,11 +120,22 @@ test('a fault affects only its node, and `kill-node` kills both the daemon and t
   equal(nodeCondition(3, faults), fine)
 })
 
-test('`small-mtu` changes only the MTU of its node, and is never the single fault for bystanders', () => {
-  const faults: Fault[] = [{ kind: 'small-mtu', node: 3 }]
-  equal([nodeCondition(1, faults), nodeCondition(3, faults)], [fine, { ...fine, hasSmallMtu: true }])
+test("`small-mtu` changes only its node's MTU, and the smallest MTU wins", () => {
+  const faults: Fault[] = [
+    { kind: 'small-mtu', node: 3, mtuBytes: 1000 },
+    { kind: 'small-mtu', node: 3, mtuBytes: 1400 },
+  ]
+  equal([nodeCondition(1, faults), nodeCondition(3, faults)], [fine, { ...fine, mtuBytes: 1000 }])
+})
+
+test('episodes use both MTUs, and bystanders must survive 1,400 bytes', () => {
+  const collectMtus = (faults: readonly Fault[]): Set<number> =>
+    new Set(faults.flatMap((fault) => (fault.kind === 'small-mtu' ? [fault.mtuBytes] : [])))
   const schedule = new Schedule(1, 3, { durable: true })
-  not.ok(Array.from({ length: 300 }, () => schedule.single(1).fault.kind).includes('small-mtu'))
+  const singleFaults = Array.from({ length: 300 }, () => schedule.single(1).fault)
+
+  equal(collectMtus(faultsOf(draw(1, 3))), new Set([1000, 1400]))
+  equal(collectMtus(singleFaults), new Set([1400]))
 })
 
 test('a process that is both paused and killed is dead, and is paused again when the kill has ended', () => {

@@ -37,11 +37,20 @@ export interface LinkFault {
   readonly lossRatio: number
 }
 
-/** The node's MTU is too small, so it receives Corosync's token, but no large packet. */
+/** The node's MTU shrinks, so that larger packets to this node are silently lost. */
 export interface MtuFault {
   readonly kind: 'small-mtu'
   readonly node: number
+  readonly mtuBytes: number
 }
+
+const normalMtuBytes = 1500
+
+/** Corosync's packets still fit if it has the `knet_mtu` of `quorate cluster init`. */
+const survivableMtuBytes = 1400
+
+/** The node receives Corosync's token, but no large packet, which stalls the whole ring. */
+const stallingMtuBytes = 1000
 
 export type Fault = ProcessFault | PowerFault | PartitionFault | PairFault | LinkFault | MtuFault
 
@@ -53,6 +62,7 @@ export function killsReplica(fault: Fault): fault is ProcessFault {
 }
 
 export function describeFault(fault: Fault): string {
+  if (isMtuFault(fault)) return `${fault.kind} ${fault.node} (${fault.mtuBytes} bytes)`
   if ('node' in fault) return `${fault.kind} ${fault.node}`
   if ('groups' in fault) return `${fault.kind} ${fault.groups.map((group) => group.join(',')).join(' | ')}`
   if ('pair' in fault) return `${fault.kind} ${fault.pair.join(' and ')}`
@@ -71,18 +81,20 @@ export interface NodeCondition {
   readonly link: LinkFault | null
   /** The latest fault of the node's direct channel. */
   readonly direct: LinkFault | null
-  readonly hasSmallMtu: boolean
+  readonly mtuBytes: number
 }
 
 /** Returns the condition that all current faults together cause. `faults` is in the order in which they started. */
 export function nodeCondition(node: number, faults: readonly Fault[]): NodeCondition {
   const links = faults.filter(isLinkFault).filter(({ nodes }) => nodes.includes(node))
+  const mtuFaults = faults.filter(isMtuFault).filter((fault) => fault.node === node)
+
   return {
     daemon: processCondition(node, faults, 'daemon'),
     replica: processCondition(node, faults, 'replica'),
     link: links.findLast(({ kind }) => !isDirect(kind)) ?? null,
     direct: links.findLast(({ kind }) => isDirect(kind)) ?? null,
-    hasSmallMtu: faults.some((fault) => fault.kind === 'small-mtu' && fault.node === node),
+    mtuBytes: Math.min(normalMtuBytes, ...mtuFaults.map(({ mtuBytes }) => mtuBytes)),
   }
 }
 
@@ -113,6 +125,7 @@ function processCondition(
 }
 
 const isLinkFault = (fault: Fault): fault is LinkFault => 'delayMs' in fault
+const isMtuFault = (fault: Fault): fault is MtuFault => fault.kind === 'small-mtu'
 const isDirect = (kind: FaultKind) => kind === 'slow-direct' || kind === 'cut-direct'
 const isPartition = (fault: Fault): fault is PartitionFault => 'groups' in fault
 
@@ -154,7 +167,8 @@ const kinds: { readonly [Kind in FaultKind]: { readonly weight: number; readonly
   'break-pair': { weight: 4, lastsMsMax: 10_000 },
   slow: { weight: 2, lastsMsMax: 4000 },
   lossy: { weight: 3, lastsMsMax: 4000 },
-  'small-mtu': { weight: 3, lastsMsMax: 8000 },
+  // Half of these faults are survivable, and half stall the ring.
+  'small-mtu': { weight: 6, lastsMsMax: 8000 },
   'slow-direct': { weight: 3, lastsMsMax: 4000 },
   // Connections survive the shorter cuts, and time out in the longer ones.
   'cut-direct': { weight: 3, lastsMsMax: 8000 },
@@ -223,12 +237,16 @@ export class Schedule {
    */
   single(longMs: number): Scheduled & { readonly node: number } {
     const random = this.#random
-    // A node with a small MTU rejoins the ring again and again, and so stalls the others, too.
-    const wider: readonly FaultKind[] = ['kill-all', 'split', 'break-pair', 'small-mtu']
+    const wider: readonly FaultKind[] = ['kill-all', 'split', 'break-pair']
     const { fault, lastsMs } = this.#draw(
       this.#bag.filter((kind) => !wider.includes(kind) && !isDirect(kind)),
     )
     const times = { beginMs: random.below(renewalMs), lastsMs: random.oneIn(3) ? lastsMs : longMs }
+
+    if (isMtuFault(fault)) {
+      // The smaller MTU would stall the other nodes, too.
+      return { ...times, fault: { ...fault, mtuBytes: survivableMtuBytes }, node: fault.node }
+    }
     if ('node' in fault) return { ...times, fault, node: fault.node }
     if (isPartition(fault)) return { ...times, fault, node: fault.groups[0]?.[0] as number }
     const node = random.pick(this.#nodes)
@@ -279,7 +297,10 @@ function drawFault(random: Random, kind: FaultKind, all: readonly number[]): Fau
   if (kind === 'slow' || kind === 'lossy' || isDirect(kind)) return drawLinks(random, kind, all)
   if (kind === 'break-pair') return { kind, pair: shuffle(random, all).slice(0, 2) as [number, number] }
   if (kind === 'kill-all') return { kind }
-  return { kind, node: random.pick(all) } satisfies ProcessFault | MtuFault
+  if (kind === 'small-mtu') {
+    return { kind, node: random.pick(all), mtuBytes: random.pick([stallingMtuBytes, survivableMtuBytes]) }
+  }
+  return { kind, node: random.pick(all) } satisfies ProcessFault
 }
 
 function drawPartition(random: Random, kind: PartitionFault['kind'], all: readonly number[]): PartitionFault {

@@ -93,8 +93,8 @@ export class Nemesis<Service extends ControlledProcess> {
           onTrouble,
         ),
         new Reconciler(
-          (faults) => nodeCondition(id, faults).hasSmallMtu,
-          (isSmall) => cluster.setMtu(id, isSmall ? 1000 : 1500),
+          (faults) => nodeCondition(id, faults).mtuBytes,
+          (mtuBytes) => cluster.setMtu(id, mtuBytes),
           onTrouble,
         ),
         new Reconciler(

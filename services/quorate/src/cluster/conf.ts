@@ -51,9 +51,9 @@ export const totemSettings = {
   // The token rests after this many rotations without a message. With Corosync's 30, it would keep a core busy
   // while the replicas apply and sync.
   seqno_unchanged_const: 1,
-  // A host leaves the ring after this many rotations in which it misses a message, for example because of a wrong MTU.
-  // The others wait until then. A resting token rotates five times a second, so Corosync's 2,500 can take minutes.
-  fail_recv_const: 100,
+  // A fixed packet size that also fits through tunnels. With MTU discovery, the group stalls for minutes when a path's
+  // MTU shrinks. Corosync 3.1.6 ignores this key, so all hosts can share the file, whatever their version.
+  knet_mtu: 1200,
 }
 
 /**
