@@ -174,8 +174,8 @@ export interface FailureDetection {
  *    of one sender are delivered in the order of sending.
  * 2. **Self-delivery.** A member delivers its own accepted messages exactly once while its membership lasts. This
  *    proves nothing about others: a member that is cut off continues to deliver its own messages.
- * 3. **No duplicates, no damage.** A message is delivered at most once per membership, complete and unchanged, except
- *    around a gap (4). A gap might splice the fragments of two messages, so add a checksum, as replicas do. See also (8).
+ * 3. **No duplicates, no damage.** A message is delivered at most once per membership, complete and unchanged. A gap
+ *    (4) might splice the fragments of two messages, however, so add a checksum, as replicas do.
  * 4. **Gaps.** A ring has one sequence of messages and views, and each member delivers all of it up to its own first
  *    gap, except for (5). After a gap, the member may deliver some of the rest. No event marks a gap, and **two members
  *    can have different gaps even if they stay together.** The safety of replicas depends on three limits:
@@ -195,9 +195,9 @@ export interface FailureDetection {
  * 7. **Late order.** A message that is accepted in one view can be ordered in a later one. It is then delivered to the
  *    members of that view. A sender that cares about the view must name it in the message.
  * 8. **One view per message.** A message is delivered within one view, even if the layer below splits it. If a view
- *    interrupts a split message, the sender starts over. If a gap hides that view from some members, only they deliver
- *    the first attempt, and they may deliver the message again in the next ring.
- *    This exception applies only to long messages, which on Corosync means about a megabyte or more.
+ *    interrupts a split message, the sender starts over. A member that misses this view in a gap can deliver the
+ *    first attempt instead of the second, and so earlier than the others, or as the only one. This exception to (1) and
+ *    (4) applies only to long messages, which on Corosync means about a megabyte or more.
  */
 export interface Transport {
   /**
