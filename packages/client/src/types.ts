@@ -995,7 +995,8 @@ export interface JobSpec {
   readonly lock?: string | undefined
   /**
    * Rule for a run that is due while another run of the job has not ended. With `queue`, one run waits. With
-   * `replace`, the other run is stopped first. Default: `skip`, or `allow` for a job with `after`.
+   * `replace`, the other run is stopped first. Default: `skip`, or `allow` for a job with `after`. The last
+   * time of a schedule, such as `at`, waits by default.
    */
   readonly overlap?: 'skip' | 'allow' | 'queue' | 'replace' | undefined
   /**

@@ -444,12 +444,12 @@ test('the event `end` has the result of a run even if its record was deleted mea
   equal(feed.nextStatus(), ['succeeded'])
 })
 
-test('a skipped run appears only in schedules that include its due time', async ({ client }) => {
+test('a missed run appears only in schedules that include its due time', async ({ client }) => {
   await client.put('late', { at: '2020-01-01T00:00:00Z', command: 'x' })
   // The group records the run shortly after it has confirmed the job.
   const status = async () => (await client.get('late'))?.last?.status
   await waitUntil(async () => (await status()) !== undefined)
-  is(await status(), 'skipped')
+  is(await status(), 'missed')
   const has = async (fromMs?: number) =>
     (await client.schedule({ fromMs })).past.some(({ job }) => job === 'late')
   equal([await has(), await has(Date.parse('2019-12-31T00:00:00Z'))], [false, true])

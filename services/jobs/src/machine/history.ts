@@ -4,7 +4,7 @@ import type { RunStatus } from '@quorate/client'
 import type { Context } from '@quorate/core'
 import { type EndEvent, noteEvent } from './dependents.ts'
 import { dropOutput } from './output.ts'
-import { policyOf } from './policy.ts'
+import { isLastTime, policyOf } from './policy.ts'
 import { charge, roomOf } from './shares.ts'
 import { type Draft, type Ending, isOpen, type Job, jobOf, type Run, runKey, saveRun } from './state.ts'
 
@@ -53,7 +53,8 @@ export function recordNotBegun(
   ending: Ending,
 ): number {
   const last = lastRun(state, job, occasion.target)
-  if (last?.status === 'skipped' && ending.status === 'skipped' && last.message === ending.message) {
+  const status = decideStatus(job, occasion, ending, ctx)
+  if (last?.status === 'skipped' && status === 'skipped' && last.message === ending.message) {
     const untilMs = Math.max(last.untilMs ?? last.dueMs, occasion.untilMs ?? occasion.dueMs)
     saveRun(state, { ...last, untilMs, ...endOf(job, ctx.timeOfDay) })
     return last.id
@@ -61,6 +62,11 @@ export function recordNotBegun(
   const run = newRun(state, job, occasion)
   end(state, ctx, run, ending)
   return run.id
+}
+
+/** A skipped run starts no alert, because the next time makes up for it. Without a next time, the run is missed. */
+function decideStatus(job: Job, occasion: Occasion, { status }: Ending, ctx: Context): RunStatus {
+  return status === 'skipped' && isLastTime(job, occasion, ctx) ? 'missed' : status
 }
 
 function lastRun({ runs }: Draft, { name }: Job, target: number | null): Run | undefined {
@@ -87,7 +93,8 @@ export function end(state: Draft, ctx: Context, run: Run, ending: Ending): void 
 function record(state: Draft, ctx: Context, job: Job, run: Run, ending: Ending): void {
   // The time of day may have been set back.
   const endedMs = Math.max(ctx.timeOfDay, run.startedMs ?? 0)
-  const ended: Run = { ...run, ...ending, ...endOf(job, endedMs), nextAttemptMs: null, stopAs: null }
+  const status = decideStatus(job, run, ending, ctx)
+  const ended: Run = { ...run, ...ending, ...endOf(job, endedMs), status, nextAttemptMs: null, stopAs: null }
   saveRun(state, ended)
   const event = eventOf(state, ended)
   if (event !== null) noteEvent(state, ctx, job, { on: event, run: run.id, message: ended.message })

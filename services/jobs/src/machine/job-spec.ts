@@ -234,7 +234,8 @@ export const jobFields = z.strictObject({
     .optional()
     .describe(
       'Rule for a run that is due while another run of the job has not ended. With `queue`, one run waits. ' +
-        'With `replace`, the other run is stopped first. Default: `skip`, or `allow` for a job with `after`',
+        'With `replace`, the other run is stopped first. Default: `skip`, or `allow` for a job with `after`. ' +
+        'The last time of a schedule, such as `at`, waits by default',
     ),
   missed: z
     .enum(['once', 'skip', 'all'])

@@ -20,7 +20,15 @@ import { countRunsPerMinute } from './run-rate.ts'
 import { isFull, startJob, startNext } from './runs.ts'
 import type { Settings } from './settings.ts'
 import { charge, type GroupLimit, roomOf } from './shares.ts'
-import { changeJob, type Draft, isOpen, type Job, type ReadonlyJobsState, saveRun } from './state.ts'
+import {
+  changeJob,
+  type Draft,
+  dueTimer,
+  isOpen,
+  type Job,
+  type ReadonlyJobsState,
+  saveRun,
+} from './state.ts'
 
 /** If the last due time is further in the future than this, a changed cron schedule does not wait for it. */
 const clockErrorMs = 3 * 3_600_000
@@ -36,9 +44,6 @@ export interface PutInput extends StartInput {
 export const clientName = (by: string): string => `${by}`.slice(0, 200)
 
 const accountOf = ({ by, hasShare }: StartInput): string | null => (hasShare === true ? clientName(by) : null)
-
-/** Key of the timer that fires when a job is due. */
-export const dueTimer = (name: string): string => `due ${name}`
 
 /** Creates or changes a job. Its runs continue, and their next attempts follow the new spec. */
 export function put(state: Draft, input: PutInput, ctx: Context) {

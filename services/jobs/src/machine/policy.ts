@@ -5,8 +5,9 @@
 
 import type { JobSpec } from '@quorate/client'
 import { durationForm, parseDuration } from '@quorate/client/base'
+import type { Context } from '@quorate/core'
 import { reject } from './rejections.ts'
-import { type Cause, type Ending, isQueued, type Job, type Run } from './state.ts'
+import { type Cause, dueTimer, type Ending, isQueued, type Job, type Run } from './state.ts'
 
 const secondMs = 1_000
 const minuteMs = 60_000
@@ -101,7 +102,7 @@ export function whenDue(job: Job, { dueMs, nextMs, nowMs, isFull }: DueTime): Du
   const isSingle = job.spec.at !== undefined
   // A job with `at` is due only once. Before that, `lastDueMs` is the time at which its schedule was set.
   if (isSingle && isLate(dueMs, job.lastDueMs))
-    return { untilMs: null, ending: { status: 'skipped', message: 'It was due before its schedule was set' } }
+    return { untilMs: null, ending: { status: 'missed', message: 'It was due before its schedule was set' } }
   // Without the second condition, a frequent job would make a run for each time in the last minute of an outage.
   const isMissed = isLate(dueMs, nowMs) || nextMs <= nowMs
   const lateMsMax = missed === 'skip' ? 0 : isFull ? onTimeMs : beginWithinMs
@@ -121,6 +122,23 @@ export function whenDue(job: Job, { dueMs, nextMs, nowMs, isFull }: DueTime): Du
 export function obstacleTo({ spec, isPaused }: Job, cause: Cause, nowMs: number): string | null {
   if (nowMs > policyOf(spec).expiresMs) return `The job expired at ${spec.expires}`
   return isPaused && cause.type !== 'person' ? 'The job is paused' : null
+}
+
+/**
+ * Returns whether the schedule has no later time that could make up for this run. That is the case for a job with `at`,
+ * and for the last time before `expires`.
+ */
+export function isLastTime(
+  { name, spec }: Job,
+  { cause, dueMs, untilMs }: Pick<Run, 'cause' | 'dueMs' | 'untilMs'>,
+  ctx: Context,
+): boolean {
+  const { atMs, everyMs, expiresMs } = policyOf(spec)
+  if (cause.type !== 'schedule' || dueMs > expiresMs) return false
+  if (atMs !== null) return true
+
+  const [nextMs = ctx.timeOfDay] = everyMs === null ? ctx.timesOf(dueTimer(name)) : [dueMs + everyMs]
+  return Math.max(nextMs, untilMs ?? dueMs) > expiresMs
 }
 
 const isLate = (dueMs: number, nowMs: number): boolean => nowMs - dueMs > onTimeMs

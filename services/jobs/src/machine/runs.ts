@@ -4,7 +4,7 @@ import type { Context } from '@quorate/core'
 import { launch, stop } from './attempts.ts'
 import { newRun, type Occasion, recordNotBegun } from './history.ts'
 import { labelsOf, targetsFor } from './nodes.ts'
-import { obstacleTo, policyOf, whenBusy } from './policy.ts'
+import { isLastTime, obstacleTo, policyOf, whenBusy } from './policy.ts'
 import { reject } from './rejections.ts'
 import { mayLaunch, roomOf } from './shares.ts'
 import {
@@ -62,10 +62,12 @@ function chooseTargets(state: Draft, ctx: Context, job: Job, occasion: Omit<Occa
 }
 
 /** Decides about a new run, in view of the job's open runs. */
-function decide(state: Draft, { timeOfDay }: Context, job: Job, occasion: Occasion) {
+function decide(state: Draft, ctx: Context, job: Job, occasion: Occasion) {
   const policy = policyOf(job.spec)
   const hasRoom = [...runsBeside(state, job, occasion, policy.concurrency)].length < policy.concurrency
-  return hasRoom ? 'start' : whenBusy(policy, occasion, runsBeside(state, job, occasion), timeOfDay)
+  if (hasRoom) return 'start'
+  if (job.spec.overlap === undefined && isLastTime(job, occasion, ctx)) return 'wait'
+  return whenBusy(policy, occasion, runsBeside(state, job, occasion), ctx.timeOfDay)
 }
 
 function startRun(state: Draft, ctx: Context, job: Job, occasion: Occasion): number {

@@ -78,9 +78,9 @@ test('a job whose `at` was during an outage runs after it, unless `missed` is `s
   equal(afterOutage({ missed: 'skip' }), ['02:00 missed'])
 })
 
-test('a job with `at` is skipped if it is added more than a minute after its time', () => {
+test('a job with `at` is missed if it is added more than a minute after its time', () => {
   equal(timesOf({ at: '2026-01-01T02:00:00Z' }, '2026-01-01T02:00:10Z', '1m'), ['02:00'])
-  equal(timesOf({ at: '2026-01-01T02:00:00Z' }, '2026-01-01T04:00:00Z', '1m'), ['02:00 skipped'])
+  equal(timesOf({ at: '2026-01-01T02:00:00Z' }, '2026-01-01T04:00:00Z', '1m'), ['02:00 missed'])
 })
 
 test('no run is repeated when clocks are set back by an hour', () => {
@@ -157,7 +157,7 @@ test('a run that waits for a node does not begin once its job is paused or has e
   equal([jobs.begin(1), jobs.begin(2)], [false, false])
   for (const run of [1, 2]) jobs.stage.endEffect(jobs.effect(run), { status: 'stopped' })
   jobs.pass('0s')
-  equal([jobs.history('paused'), jobs.history('expired')], [['01:00 skipped'], ['01:00 skipped']])
+  equal([jobs.history('paused'), jobs.history('expired')], [['01:00 missed'], ['01:00 missed']])
 })
 
 test('an expired job begins no runs', () => {

@@ -184,6 +184,9 @@ export type Draft = WithSettings<DraftState<JobsState>, typeof settings>
 /** The state for code that only reads, inside or outside of reducers. */
 export type ReadonlyJobsState = WithSettings<ReadonlyState<JobsState>, typeof settings>
 
+/** Key of the timer that fires when a job is due. */
+export const dueTimer = (name: string): string => `due ${name}`
+
 /** Returns a key that sorts runs by id. */
 export const runKey = (id: number): string => `${id}`.padStart(12, '0')
 

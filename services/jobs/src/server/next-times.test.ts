@@ -1,6 +1,6 @@
 import { test } from 'uvu'
 import { equal } from 'uvu/assert'
-import { dueTimer } from '../machine/jobs.ts'
+import { dueTimer } from '../machine/state.ts'
 import { nextTimes } from './next-times.ts'
 
 test('for a job whose time zone this node lacks, only the times that the group has computed are listed', () => {

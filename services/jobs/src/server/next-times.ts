@@ -1,10 +1,10 @@
 // The next times at which jobs are due. The replica knows the first few of each job, and later ones are computed here.
 
 import { isCron, nextCronTimes } from '@quorate/core'
-import { dueTimer } from '../machine/jobs.ts'
 import type { JobsReplica } from '../machine/machine.ts'
 import { policyOf } from '../machine/policy.ts'
 import type { Job, ReadonlyJobsState } from '../machine/state.ts'
+import { dueTimer } from '../machine/state.ts'
 
 const searchedAtOnce = 10
 

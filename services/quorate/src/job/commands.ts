@@ -42,7 +42,7 @@ const fieldOptions = [
   new Option('--lock <lock>', 'hold this lock while COMMAND runs'),
   new Option(
     '--overlap <policy>',
-    'what to do if the last run has not finished; default: skip (with --after: allow)',
+    'what to do if the last run has not finished; default: skip (with --after: allow; with --at: wait)',
   ).choices(jobSpec.shape.overlap.unwrap().options),
   new Option(
     '--missed <policy>',

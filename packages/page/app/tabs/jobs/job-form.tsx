@@ -607,6 +607,7 @@ function MoreFields({ draft }: { readonly draft: Draft }): JSX.Element {
             ...(draft.schedule === 'after'
               ? { '': 'run both', skip: 'skip this one' }
               : { '': 'skip this one', allow: 'run both' }),
+            ...(draft.schedule === 'at' && { '': 'always wait for it', skip: 'miss this one' }),
             queue: 'wait for it',
             replace: 'stop the last one',
           }}
