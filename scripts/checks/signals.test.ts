@@ -7,7 +7,7 @@ import { connect, downloadBackup, JobClient, LockClient, StoreClient } from '@qu
 import { Nodes, pause } from '@quorate/client/base'
 import { ServiceCalls } from '@quorate/client/internal'
 import { liveConfig, MemoryMap } from '@quorate/cmap-config'
-import { checkSignalOption, openReplica } from '@quorate/core'
+import { checkSignalOption, type MemoryNetwork, openReplica } from '@quorate/core'
 import { Lease } from '@quorate/lease'
 import { spawnLeased } from '@quorate/lease/process'
 import { lockHolder, lockService } from '@quorate/locks'
@@ -37,7 +37,10 @@ test('no public call takes a bare signal', () => {
   equal([...bare], [])
 })
 
-test('each call with the option signal rejects other forms, and shows the right one', async () => {
+type Cases = Record<string, (options: never) => unknown>
+
+/** Starts a group and its clients, and gives `check` a case for each call that takes a signal. */
+async function withCases(check: (cases: Cases, network: MemoryNetwork) => Promise<void>): Promise<void> {
   const group = await DevGroup.open(lockService, { log: null, limits: { deadlineMs: hangLimitMs } })
   await using _ = { [Symbol.asyncDispose]: () => group.close() }
   await using node = await startNode(lockService, { dev: true, port: 0, log: null })
@@ -53,7 +56,7 @@ test('each call with the option signal rejects other forms, and shows the right 
   const map = new MemoryMap()
   await using config = await liveConfig({ map, prefix: 'a', schema: z.object({}) })
 
-  const cases: Record<string, (options: never) => unknown> = {
+  const cases: Cases = {
     'AdminClient.events': (options) => connection.events(options),
     'BoundReplica.read': (options) => replica.with({}).read(() => 0, options),
     'ConfigMap.changes': (options) => iterateChanges(map, unused, { prefix: '' }, options),
@@ -113,24 +116,51 @@ test('each call with the option signal rejects other forms, and shows the right 
     writeBackup: (options) => writeBackup(unused, unused, options),
   }
   equal(Object.keys({ ...cases, ...exempt }).sort(), [...inOptions].sort(), 'Each call needs a case')
+  await check(cases, group.network)
+}
 
-  const controller = new AbortController()
-  const mistakes = [
-    [controller.signal, /as \{ signal \}/],
-    [controller, /as \{ signal \}/],
-    [{ signal: controller }, /signal must be an AbortSignal/],
-    [{ signal: null }, /signal must be an AbortSignal/],
-    [5_000, /an object/],
-    [null, /an object/],
-  ] as const
-  const unclear: string[] = []
-  for (const [name, call] of Object.entries(cases))
-    for (const [options, advice] of mistakes) {
-      const outcome = (async () => call(options as never))().then(() => 'no error', String)
-      const message = await Promise.race([outcome, setImmediate('no immediate error')])
-      if (!advice.test(message)) unclear.push(`${name}(${options}): ${message}`)
+test('each call with the option signal rejects other forms, and shows the right one', () =>
+  withCases(async (cases) => {
+    const controller = new AbortController()
+    const mistakes = [
+      [controller.signal, /as \{ signal \}/],
+      [controller, /as \{ signal \}/],
+      [{ signal: controller }, /signal must be an AbortSignal/],
+      [{ signal: null }, /signal must be an AbortSignal/],
+      [5_000, /an object/],
+      [null, /an object/],
+    ] as const
+    const unclear: string[] = []
+    for (const [name, call] of Object.entries(cases))
+      for (const [options, advice] of mistakes) {
+        const outcome = (async () => call(options as never))().then(() => 'no error', String)
+        const message = await Promise.race([outcome, setImmediate('no immediate error')])
+        if (!advice.test(message)) unclear.push(`${name}(${options}): ${message}`)
+      }
+    equal(unclear, [])
+  }))
+
+test('without a majority, each call of a client ends as soon as its signal fires', () =>
+  withCases(async (cases, network) => {
+    const isClientCall = (name: string) =>
+      /^(\w+Client\.|Connection\.|Session\.|HoldLock|downloadBackup)/.test(name)
+    const names = Object.keys(cases).filter((name) => isClientCall(name) && name !== 'LockClient.close')
+    // Opens the client's own session, so that its later calls get as far as a lock request.
+    await cases['LockClient.acquire']?.({} as never)
+    network.partition([[1], [2, 3]])
+
+    const late: string[] = []
+    for (const name of [...names, 'LockClient.close']) {
+      const controller = new AbortController()
+      const call = async () => cases[name]?.({ signal: controller.signal } as never)
+      const ended = Promise.allSettled([call()])
+      await setImmediate()
+
+      controller.abort()
+      if ((await Promise.race([ended, setImmediate('late')])) === 'late') late.push(name)
     }
-  equal(unclear, [])
-})
+    network.heal()
+    equal(late, [])
+  }))
 
 test.run()

@@ -20,6 +20,7 @@ import { bothChannels, once, playScene, type Scene, type SceneOptions, scenario 
 import type { Simulated } from './service.ts'
 import { slownessScenarios } from './slowness-scenarios.ts'
 import { watchScenarios } from './watch-scenarios.ts'
+import { withdrawalScenarios } from './withdrawal-scenarios.ts'
 
 const behind = (way: 'balancer' | 'proxies'): SceneOptions[] => bothChannels.map((each) => ({ ...each, way }))
 
@@ -91,6 +92,7 @@ export const scenarios: Readonly<Record<string, () => Promise<void>>> = {
   ...slownessScenarios,
   ...loginScenarios,
   ...ownSessionScenarios,
+  ...withdrawalScenarios,
   ...outageScenarios,
 
   'a command whose response is lost is applied once': scenario(bothChannels, async (scene) => {

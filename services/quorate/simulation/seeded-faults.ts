@@ -38,6 +38,13 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     scenario: 'a closed lock client',
     changes: [{ file: 'packages/client/src/locks/client.ts', text: 'this.#own.stop()' }],
   },
+  'overtakes-withdrawal': {
+    fault: "A lock request does not wait for the withdrawal of the session's previous request.",
+    scenario: 'the next request for a lock waits',
+    changes: [
+      { file: 'packages/client/src/locks/lock.ts', text: 'withdrawals.length > 0', becomes: 'false' },
+    ],
+  },
   'trusts-keyless-rejection': {
     fault: "The group's rejection of one copy vouches for the others, although they share no key.",
     scenario: 'a value of a lock is in doubt',

@@ -43,7 +43,7 @@ export class LockClient implements AsyncDisposable {
   constructor({ urls, ...options }: ClientOptions) {
     const { warn = warnProcess } = options
     this.#calls = new ServiceCalls(new Nodes(urls, options), 'locks')
-    this.#own = new OwnSession((signal) => this.openSession({ signal }), this.#calls.nodes.deadlineMs)
+    this.#own = new OwnSession((signal) => this.openSession({ signal }), this.#calls.nodes)
     let last = ''
     this.#warn = (message) => {
       if (message !== last) warn(message)

@@ -4,7 +4,6 @@
 // rejects late commands with a lower generation.
 
 import type { RenewableLease } from '@quorate/lease'
-import { pause } from '@quorate/lease/internal'
 import {
   type HoldOptions,
   type InputOf,
@@ -31,6 +30,8 @@ export class Commands {
   readonly calls: LockCalls
   readonly lease: RenewableLease
   readonly session: string
+  /** For each lock with pending withdrawals, a promise that resolves when all of them have finished. */
+  readonly #withdrawals = new Map<string, Promise<void>>()
   #generation = 0
 
   constructor(calls: LockCalls, lease: RenewableLease, session: string) {
@@ -108,15 +109,24 @@ export class Commands {
   }
 
   /**
-   * Cancels a lock request that nobody needs any more. After `deadlineMs`, this continues in the background until the
-   * session ends. Otherwise the service could later grant a lock that nobody would release.
+   * Cancels a lock request that nobody needs any more. This runs in the background until it succeeds or the session
+   * ends, because the service could otherwise grant a lock that nobody would release (C4.9).
    */
-  async withdraw(id: string): Promise<void> {
-    const done = new AbortController()
-    const finish = (): void => done.abort()
+  withdraw(id: string, locks: readonly string[]): void {
     // Only a closed client throws, and its session expires.
-    this.cancel(id, true).then(finish, finish)
-    await pause(this.calls.nodes.deadlineMs, { signal: done.signal })
+    const cancelled = this.cancel(id, true).catch(() => {})
+
+    for (const lock of locks) {
+      const pending = Promise.all([this.#withdrawals.get(lock), cancelled]).then(() => {
+        if (this.#withdrawals.get(lock) === pending) this.#withdrawals.delete(lock)
+      })
+      this.#withdrawals.set(lock, pending)
+    }
+  }
+
+  /** Returns the pending withdrawals of requests for these locks. */
+  listWithdrawals(locks: readonly string[]): Promise<void>[] {
+    return locks.flatMap((lock) => this.#withdrawals.get(lock) ?? [])
   }
 
   /** Ends the lease if the error says that the session has ended. Returns the error. */

@@ -7,6 +7,7 @@ import { checkDuration } from '../base/encode.ts'
 import { inDoubt, ServiceError } from '../base/errors.ts'
 import type { RequestStatus, WantedLock } from '../types.ts'
 import { type Commands, holdMs, isUnapplied } from './commands.ts'
+import { waitWithin } from './wait-within.ts'
 
 /** A lock to acquire. A plain name asks for the lock exclusively. */
 export type Want = string | WantedLock
@@ -54,7 +55,8 @@ interface Grant {
 }
 
 /**
- * Acquires locks with one request, which waits in the service's queue. Withdraws the request before it throws an error.
+ * Acquires locks with one request, which waits in the service's queue. After an error, the request is withdrawn in the
+ * background (C4.9).
  *
  * @returns `null` if they were not granted within `waitMs`
  * @throws {ServiceError} the service rejects the request, or no node responds
@@ -70,6 +72,8 @@ export async function acquire(
   checkDuration('waitMs', waitMs)
   const isEndless = waitMs === Number.POSITIVE_INFINITY
   throwIfAborted(signal)
+  // The service rejects a malformed want, such as `null`.
+  const locks = wantsOf(wants).map((want) => want?.lock)
   const endMs = performance.now() + waitMs
   // `AbortSignal.any` would take memory until the session ends, which may be in years.
   const wanted = signal && new Lease({ within: [commands.lease], signal })
@@ -79,14 +83,21 @@ export async function acquire(
     const leftMs = isEndless ? null : Math.max(0, Math.round(endMs - performance.now()))
     return { id, owner, waitMs: leftMs, wants: wantsOf(wants), ...rest }
   }
+
+  let isSent = false
   let isAccepted = false
   let response: RequestStatus
   try {
+    // An abandoned request may still hold the lock, so that this one would find it busy or report a deadlock.
+    const withdrawals = commands.listWithdrawals(locks)
+    if (withdrawals.length > 0) await waitWithin(Promise.all(withdrawals), retry, commands.calls.nodes)
+
+    isSent = true
     response = await commands.send('acquire', fields, hold)
     isAccepted = true
     while (response.status === 'waiting') response = await commands.status(id, hold)
   } catch (error) {
-    if (isAccepted || !isUnapplied(error)) await commands.withdraw(id)
+    if (isAccepted || (isSent && !isUnapplied(error))) commands.withdraw(id, locks)
     // The node reports a deadlock after a command that has only counted the work of its search.
     if (error instanceof ServiceRejection && error.code === 'deadlock')
       throw new ServiceRejection(error.code, error.message, error.data, 'unapplied')
@@ -188,7 +199,7 @@ export class Lock implements HeldLease, AsyncDisposable, Disposable {
       this.#lease?.dispose()
       this.#releasing = this.#commands.cancel(this.#id).catch((error) => {
         this.#releasing = undefined
-        void this.#commands.withdraw(this.#id)
+        this.#commands.withdraw(this.#id, Object.keys(this.tokens))
         throw inDoubt(error)
       })
     }

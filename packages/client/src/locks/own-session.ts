@@ -1,26 +1,27 @@
 // The session with which a `LockClient` acquires locks itself. It is opened when it is first needed, and again after it
 // has ended. The locks of an ended session stay lost: only requests that were not granted move to the next one.
 
-import { allowManyListeners, pause } from '@quorate/lease/internal'
+import { pause } from '@quorate/lease/internal'
 import { throwIfAborted } from '../base/abort.ts'
 import { checkDuration } from '../base/encode.ts'
 import { ServiceError } from '../base/errors.ts'
+import type { Nodes } from '../base/nodes.ts'
 import { backoffMs, backoffs, withJitter } from '../base/retry/backoff.ts'
 import type { AcquireOptions, Lock, Want } from './lock.ts'
 import type { Session } from './session.ts'
+import { waitWithin } from './wait-within.ts'
 
 export class OwnSession {
   readonly #open: (signal: AbortSignal) => Promise<Session>
-  readonly #deadlineMs: number
+  readonly #nodes: Nodes
   readonly #stopping = new AbortController()
   #session: Session | undefined
   /** Concurrent calls share this, so none of their signals may abort it. */
   #opening: Promise<Session> | undefined
 
-  /** @param deadlineMs how long the attempts of a request may continue after its `waitMs` */
-  constructor(open: (signal: AbortSignal) => Promise<Session>, deadlineMs: number) {
+  constructor(open: (signal: AbortSignal) => Promise<Session>, nodes: Nodes) {
     this.#open = open
-    this.#deadlineMs = deadlineMs
+    this.#nodes = nodes
   }
 
   /** Returns `null` if the locks were not granted within `waitMs`. */
@@ -28,17 +29,21 @@ export class OwnSession {
     const { signal, waitMs = Number.POSITIVE_INFINITY } = options
     checkDuration('waitMs', waitMs)
     const endMs = performance.now() + waitMs
+    const untilMs = endMs + this.#nodes.deadlineMs
+
     for (let failures = 1; ; failures++) {
       throwIfAborted(signal)
       try {
-        const session = await unlessAborted(this.#get(), signal)
+        // Opening a session has its own deadline, which a stall extends (C3.7). A retry gets only the remaining time.
+        const limits = failures === 1 ? { signal } : { signal, untilMs }
+        const session = await waitWithin(this.#get(), limits, this.#nodes)
         const leftMs = Math.max(0, Math.ceil(endMs - performance.now()))
         return await session.acquire(wants, { ...options, waitMs: Math.min(leftMs, waitMs) })
       } catch (error) {
         // The signal's reason may have any code, for example if it is the signal of a lost lock.
         if (signal?.aborted || !(error instanceof ServiceError)) throw error
         if (error.code === 'timeout') return null
-        if (!this.#mayRetry(error) || performance.now() >= endMs + this.#deadlineMs) throw error
+        if (!this.#mayRetry(error) || performance.now() >= untilMs) throw error
         await pause(withJitter(backoffMs(backoffs.failing, failures)), { signal })
       }
     }
@@ -67,14 +72,4 @@ export class OwnSession {
       })
     return this.#opening
   }
-}
-
-function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
-  if (signal === undefined) return promise
-  return new Promise((resolve, reject) => {
-    const abort = (): void => reject(signal.reason)
-    allowManyListeners(signal)
-    signal.addEventListener('abort', abort)
-    void promise.then(resolve, reject).then(() => signal.removeEventListener('abort', abort))
-  })
 }

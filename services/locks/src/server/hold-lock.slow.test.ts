@@ -24,6 +24,9 @@ const hold = ({ nodes }: Context, nodeid: number, lock: string, signal = never):
 const holdBriefly = (replica: LockNode['replica'], lock: string): Promise<HeldLock> =>
   lockHolder(replica, 8_000)(lock, 'test')
 
+/** Completes a fake replica, which ignores the options of its calls. */
+const asReplica = (fake: object): LockNode['replica'] => Object.assign(fake, { with: () => fake }) as never
+
 /** Adds a test that waits for TTLs. It has its own nodes, on virtual time. */
 function testOnVirtualTime(
   name: string,
@@ -97,7 +100,7 @@ for (const [what, isApplied] of [
       },
     }
     const cutOff = { submit, status: replica.status, state: replica.state, subscribe: () => () => {} }
-    const waiting = lockHolder(cutOff as never, ttlMs)('g', 'test')
+    const waiting = lockHolder(asReplica(cutOff), ttlMs)('g', 'test')
     match((await waiting.catch((error) => error)).message, 'cut off')
   })
 
@@ -117,7 +120,7 @@ test('a node stops waiting for a lock if its session expires while the node is p
       return () => {}
     },
   }
-  const waiting = lockHolder(paused as never, ttlMs)('j', 'test')
+  const waiting = lockHolder(asReplica(paused), ttlMs)('j', 'test')
   match((await waiting.catch((error) => error)).message, 'cut off')
 })
 
@@ -153,7 +156,7 @@ testOnVirtualTime('a lock survives failed renewals, and slow ones', async (clust
       },
       subscribe: () => () => {},
     }
-    const { signal, release } = await lockHolder(disturbed as never, 15_000)(lock, 'test')
+    const { signal, release } = await lockHolder(asReplica(disturbed), 15_000)(lock, 'test')
     await cluster.until('the third renewal', () => count >= 3 || signal.aborted)
     const isHeld = !signal.aborted
     release()

@@ -49,21 +49,29 @@ export function lockHolder(replica: LockNode['replica'], ttlMs: number | null = 
     signal.throwIfAborted()
     const session = `${client}:${randomUUID()}`
     const openedAtMs = performance.now()
-    const opened = await replica.submit.openSession({
+    // If this fails, the session expires automatically.
+    const closeSession = (): void => void replica.submit.closeSession(session).catch(() => {})
+
+    const opening = replica.with({ signal }).submit.openSession({
       id: session,
       client,
       application: describeApplication('quorate') ?? null,
       ttlMs,
       lockDelayMs: 0,
     })
+    const opened = await opening.catch((error) => {
+      if (!signal.aborted) throw error
+      closeSession()
+      throw signal.reason
+    })
+
     const graceMs = defaultGraceMs(opened.ttlMs)
     const reason = (): Error =>
       new Error(`This node was cut off from the group, so others may get the lock '${lock}'`)
     const lease = new RenewableLease(openedAtMs + opened.ttlMs, { graceMs, reason })
     const release = (): void => {
       lease.end(new Error(`The lock '${lock}' was released`))
-      // If this fails, the session expires automatically.
-      replica.submit.closeSession(session).catch(() => {})
+      closeSession()
     }
     try {
       void keepAlive(lease, opened.ttlMs, () => renewals.renew(session))
@@ -73,7 +81,7 @@ export function lockHolder(replica: LockNode['replica'], ttlMs: number | null = 
       // After an outage, the group rejects the request because the session has expired. The lease knows the real cause.
       const cause = lease.signal.aborted ? lease.signal.reason : error
       release()
-      throw cause
+      throw signal.aborted ? signal.reason : cause
     }
   }
 }
@@ -118,7 +126,7 @@ async function acquire(
   signal: AbortSignal,
 ): Promise<number> {
   const request = { session, id: 'lock', owner: '' }
-  const result = await replica.submit.acquire({
+  const result = await replica.with({ signal }).submit.acquire({
     ...request,
     wants: [{ mode: 'exclusive', lock }],
     waitMs: wait ? null : 0,

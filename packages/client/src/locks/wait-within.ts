@@ -1,0 +1,41 @@
+import { allowManyListeners } from '@quorate/lease/internal'
+import { ServiceError } from '../base/errors.ts'
+import type { RetryOptions } from '../base/retry/loop.ts'
+
+/** `setTimeout` fires immediately if its delay is longer than this, which is almost 25 days. */
+const timerMsMax = 2 ** 31 - 1
+
+/**
+ * Waits for work that several calls share, within the limits of one call. The work continues if the call gives up.
+ *
+ * @throws {ServiceError} `unavailable`: `untilMs` has passed
+ * @throws the signal's reason
+ */
+export function waitWithin<T>(
+  work: Promise<T>,
+  { signal, untilMs = Number.POSITIVE_INFINITY }: RetryOptions,
+  nodes: { readonly problems: string },
+): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const cleanUp = (): void => {
+      clearTimeout(timer)
+      signal?.removeEventListener('abort', giveUp)
+    }
+    const giveUp = (): void => {
+      cleanUp()
+      const message = `No node could respond. ${nodes.problems}`
+      reject(
+        signal?.aborted ? signal.reason : new ServiceError('unavailable', message, { outcome: 'unapplied' }),
+      )
+    }
+
+    const leftMs = Math.max(0, Math.ceil(untilMs - performance.now()))
+    const timer = leftMs <= timerMsMax ? setTimeout(giveUp, leftMs) : undefined
+    void work.then(resolve, reject).then(cleanUp)
+
+    if (signal === undefined) return
+    allowManyListeners(signal)
+    signal.addEventListener('abort', giveUp)
+    if (signal.aborted) giveUp()
+  })
+}
