@@ -222,6 +222,7 @@ async function open<M extends Machine>(
   countEvents(metrics, replica)
   measureSyncs(metrics, storage)
   const listNodes = () => listed?.value.nodes ?? []
+  const isBlank = trackBlank(replica)
   const status = keep(new GroupStatus(replica, machine, build, listNodes, timeline, options.stats))
   measureLinks(metrics, () => status.ring.links)
   status.name = options.name ?? null
@@ -286,6 +287,7 @@ async function open<M extends Machine>(
     listNodes,
     listOtherGroups: () => (others === null ? [] : others.list()),
     majority,
+    isBlank,
     load: status.load,
     problems: status.problems,
     timeline,
@@ -372,4 +374,13 @@ const commitsPerDeadline = 3
 function readVotersMax(map: LocalMap): number {
   const { value } = readValue('max', voterSettings.shape.max, map.get(`${map.prefix}voters.max`) ?? '')
   return voterSettings.shape.max.parse(value)
+}
+
+/** Returns a function for `ServiceNode.isBlank`. A replica's version is 0 as long as it has applied nothing. */
+function trackBlank(replica: Replica): () => boolean {
+  let hasCaughtUp = replica.version !== 0
+  replica.on('primary', () => {
+    hasCaughtUp = true
+  })
+  return () => !hasCaughtUp || replica.version === 0
 }

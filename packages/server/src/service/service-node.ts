@@ -36,6 +36,7 @@ export interface NodeHost {
   readonly log: Log
   readonly scheduler: FairScheduler
   readonly majority: { readonly isPresent: boolean; check(): void }
+  readonly isBlank: () => boolean
   readonly load: { time<Result>(submit: () => Promise<Result>): Promise<Result> }
   readonly problems: { add(find: FindProblems, options: ProblemOptions): void }
   readonly timeline: { record(event: NewEvent): void }
@@ -116,6 +117,11 @@ export class ServiceNode<M extends Machine = Machine> {
   /** True while this node is part of a majority. Unlike `replica.status.primary`, it also turns false if Corosync hangs. */
   get hasMajority(): boolean {
     return this.#host.majority.isPresent
+  }
+
+  /** True if this node started without data, and has not caught up with the group yet. It serves no stale reads (C1.3). */
+  get isBlank(): boolean {
+    return this.#host.isBlank()
   }
 
   /** False while `state` throws, unless this node stands for no particular machine. Its metrics and problems are then hidden. */
@@ -239,9 +245,9 @@ export class ServiceNode<M extends Machine = Machine> {
     })
   }
 
-  /** Like `read`. If `isStale` is true, returns this replica's own state without asking the group. */
+  /** Like `read`. If `isStale` is true, returns this replica's own state without asking the group, unless it is blank. */
   readMaybeStale<T>(isStale: boolean, select: (state: StateOf<M>) => T): T | Promise<T> {
-    return isStale ? select(this.state) : this.read(select)
+    return isStale && !this.isBlank ? select(this.state) : this.read(select)
   }
 
   /**

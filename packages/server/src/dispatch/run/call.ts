@@ -47,7 +47,8 @@ export class ReadCall implements QueryCall {
     this.context = context
     this.identity = peer.identity
     // While the group runs an older version, only a read can tell whether its state has this version's shape.
-    this.isStale = isStale && (machine === undefined || [0, machine.version].includes(node.replica.version))
+    const isRunningVersion = machine === undefined || machine.version === node.replica.version
+    this.isStale = isStale && isRunningVersion && !node.isBlank
     this.#peer = peer
     this.scheduler = scheduler
     this.#name = name
