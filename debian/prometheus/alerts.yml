@@ -127,7 +127,7 @@ groups:
           severity: critical
         annotations:
           summary: The store rejects writes, or has used 90 % of its quota.
-          hint: Delete keys, or raise the quota. "quorate status" shows the sizes, and names the setting.
+          hint: Lower store.keepHistoryMs, delete keys and compact, or raise the quota. "quorate status" shows the sizes, and names the setting.
 
       - alert: QuorateSettingRejected
         expr: max without (instance) (quorate_problems{code="setting-rejected"}) > 0

@@ -47,4 +47,26 @@ test('while the memory is full, a compaction also frees the tombstones of the la
   is(stage.state.compacted, revision + 1, 'no watch can start at the dropped deletions')
 })
 
+test('when the history of one key fills a quota, the error names a setting that makes room', () => {
+  for (const quota of ['bytesMax', 'bytesPerClientMax']) {
+    const stage = new MachineStage(store)
+    const caller = { name: 'ann', hasShare: true }
+    const value = new Uint8Array(100_000)
+    const intervalMs = 600_000
+    const overwriteOften = (): void => {
+      for (let count = 0; count < 30; count++) {
+        stage.advance(intervalMs)
+        stage.submit.transact({ ...only({ type: 'put', key: 'a', value, lease: null }), caller })
+      }
+    }
+
+    stage.submit.$settings({ [quota]: 10 * value.length })
+    throws(overwriteOften, /store\.keepHistoryMs/)
+
+    stage.submit.$settings({ keepHistoryMs: 6 * intervalMs })
+    overwriteOften()
+    is(stage.state.keys.size, 1)
+  }
+})
+
 test.run()

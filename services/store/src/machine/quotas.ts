@@ -60,7 +60,7 @@ export const isFull = ({ bytes, settings, isAlarmRaised }: StoreState, stateByte
   isAlarmRaised || bytes >= findQuota(settings, stateBytesMax).bytesMax
 
 export const roomAdvice =
-  'Old values count, too. Delete keys, and then let an operator run "quorate kv compact"'
+  'Old values count, too, so lower store.keepHistoryMs if keys change often. To make room now, delete any unused keys, and let an operator run "quorate kv compact"'
 
 export function checkAlarm({ isAlarmRaised }: StoreState): void {
   if (isAlarmRaised)
