@@ -3,6 +3,7 @@
 import { extname, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { addCounts, findFutileCommands } from '../command-counts.ts'
+import { describeNeverRan } from '../coverage.ts'
 import type { SimulationResult } from '../replicas/simulate.ts'
 import { becomeWorker, runJobs } from '../workers.ts'
 import { playSeed, type SeedJob, type SeedResult, UsageError } from './play-seed.ts'
@@ -30,10 +31,6 @@ interface PlayOptions extends RunSimulationOptions {
   readonly isInProcess?: boolean
 }
 
-/** Returns a line that names what the seeds have not tested; none if they have run everything. */
-export const describeNeverRan = ({ neverRan = [] }: SimulationResult): string[] =>
-  neverRan.length === 0 ? [] : [`No seed has run these: ${neverRan.join(', ')}`]
-
 /**
  * Plays seeds of a file whose default export calls `simulateService` or `simulate`. They run in other processes, so that the
  * timers and sockets of your test runner stay untouched. Returns the sum of their counts, and prints what never ran.
@@ -46,7 +43,7 @@ export async function runSimulation(
 ): Promise<SimulationResult> {
   const { total, failures } = await playSeeds(file, options)
   if (failures.length > 0) throw new Error(failures.join('\n'))
-  for (const line of describeNeverRan(total)) console.log(line)
+  for (const line of describeNeverRan(total.neverRan)) console.log(line)
   return total
 }
 

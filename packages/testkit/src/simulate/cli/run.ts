@@ -4,10 +4,11 @@ import { existsSync } from 'node:fs'
 import inspector from 'node:inspector'
 import { availableParallelism } from 'node:os'
 import { Command, CommanderError, InvalidArgumentError, Option } from '@commander-js/extra-typings'
+import { describeNeverRan } from '../coverage.ts'
 import type { ReplicaEventKind } from '../replicas/census.ts'
 import type { WorldEventKind } from '../world/statistics.ts'
 import { UsageError } from './play-seed.ts'
-import { defaultShrinkMs, describeNeverRan, playSeeds } from './run-simulation.ts'
+import { defaultShrinkMs, playSeeds } from './run-simulation.ts'
 
 const progressMs = 5000
 
@@ -132,7 +133,7 @@ async function play({
     [
       ...seen,
       ...commands,
-      ...(failures.length > 0 ? failures : describeNeverRan(total)),
+      ...(failures.length > 0 ? failures : describeNeverRan(total.neverRan)),
       `${progress()}, ${total.steps} steps, ${end}`,
     ].join('\n'),
   )

@@ -18,6 +18,7 @@ import { type Model, type RecordedOperation, unknownOutput } from '../../checker
 import { violationInOrder } from '../../checker/known-order.ts'
 import type { Transcript } from '../../report/transcript.ts'
 import type { CommandCounts } from '../command-counts.ts'
+import { Coverage } from '../coverage.ts'
 import { Random } from '../world/random.ts'
 import { bad } from './check-options.ts'
 import type { Group, Workload } from './group.ts'
@@ -187,6 +188,7 @@ const turnsAfterUpgrade = 20
  */
 export class ClientsWorkload implements Workload {
   readonly guard = true
+  readonly coverage: Coverage
   readonly #model: SimulatedModel | undefined
   readonly #versions: readonly Version[]
   readonly #group: Group
@@ -207,6 +209,7 @@ export class ClientsWorkload implements Workload {
 
   /** @param transcript if given, receives the entries that the replicas apply */
   constructor(group: Group, options: AnyClientOptions, transcript?: Transcript) {
+    this.coverage = new Coverage(group.programs.newest)
     this.#model = options.model
     this.#versions = listClients(new MachineView(group.programs.newest), options)
     this.#group = group
@@ -220,10 +223,7 @@ export class ClientsWorkload implements Workload {
   }
 
   makeState(machine: Machine, nodeid: number): ReplicatedState {
-    const transcript = this.#transcript
-    if (transcript === undefined)
-      return new ObservedState(machine, (entry) => this.#entryApplied(nodeid, entry))
-    // The transcript takes each entry immediately.
+    // Each entry is read as soon as it is applied, so the history can be short.
     const log = new HistoryLog(
       { entriesMax: 2, bytesMax: Number.POSITIVE_INFINITY },
       machine.functions.hasParts,
@@ -232,7 +232,11 @@ export class ClientsWorkload implements Workload {
     const applied = (entry: AppliedEntry): void => {
       // Before the first entry, each build has its own initial state.
       const states = entry.index > 1 ? entry.states : null
-      for (const logged of history.since(entry.index - 1)) transcript.add(nodeid, logged, states)
+      for (const logged of history.since(entry.index - 1)) {
+        this.#transcript?.add(nodeid, logged, states)
+        if (entry.index <= this.#last) continue
+        for (const record of logged.records) this.coverage.record(record)
+      }
       this.#entryApplied(nodeid, entry)
     }
     return new ObservedState(machine, applied, log)

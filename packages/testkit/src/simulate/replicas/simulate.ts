@@ -4,6 +4,7 @@ import { type Machine, trapModules } from '@quorate/core/internal/simulation'
 import { formatReport, RunFailure } from '../../report/report.ts'
 import { Transcript } from '../../report/transcript.ts'
 import { addCounts, type CommandCounts, findFutileCommands } from '../command-counts.ts'
+import { describeNeverRan, listFunctions } from '../coverage.ts'
 import { type Plan, shrink } from '../run.ts'
 import { isWorker } from '../workers.ts'
 import type { FaultPlan } from '../world/fault-plan.ts'
@@ -58,7 +59,7 @@ export interface SimulationResult {
   readonly commands: CommandCounts
   /** The option with this name. */
   readonly neverSucceeds: readonly string[]
-  /** The commands, timers, effects and faults that no seed has run, such as `timer expire`. Only for `simulateService`. */
+  /** The machine's functions that no seed ran, such as `timer expire`. `simulateService` also lists faults. */
   readonly neverRan?: readonly string[] | undefined
 }
 
@@ -93,6 +94,9 @@ const shrinkRunsMax = 300
  * If the machine has `previous`, half of the runs play a rolling upgrade. They fail if a migration fails, or if the group
  * never switches.
  *
+ * A run performs no effects, and does not wait for long timers or leases. The functions that never ran are printed, and
+ * returned as `neverRan`. Test them with `MachineStage`, `VirtualCluster` or `simulateService`.
+ *
  * Equal options give equal runs, on every version of Node. The determinism guard is on, as in development: a reducer
  * that uses a clock or random numbers fails with an error that names them.
  *
@@ -113,6 +117,7 @@ export function simulate<State, Commands, Previous = undefined>(
   const events: Record<string, number> = {}
   let steps = 0
   let counts: CommandCounts = {}
+  let neverRan = listFunctions(machine as Machine)
   let lastUpgrade: Played | undefined
   let hasSwitched = false
   for (let each = seed; each < seed + seeds; each++) {
@@ -124,16 +129,24 @@ export function simulate<State, Commands, Previous = undefined>(
       lastUpgrade = played
       hasSwitched ||= played.version === machine.version
     }
+    // A run that stopped before the switch tested only a previous version.
+    if (played.version === machine.version) {
+      neverRan = neverRan.filter((label) => played.neverRan.includes(label))
+    }
     steps += played.steps
     counts = addCounts(counts, played.counts)
     for (const [kind, times] of [...played.statistics.entries(), ...played.events.entries()])
       events[kind] = (events[kind] ?? 0) + times
   }
   if (lastUpgrade !== undefined && !hasSwitched) throw untestedUpgrade(machine, lastUpgrade)
+
   // A plan is only a part of a run. A worker plays one seed at a time, and its parent judges the sum.
-  const futile = plan === undefined && !isWorker() && findFutileCommands(counts, neverSucceeds)
-  if (futile) throw new Error(futile)
-  return { seeds, steps, events, commands: counts, neverSucceeds }
+  if (plan === undefined && !isWorker()) {
+    const futile = findFutileCommands(counts, neverSucceeds)
+    if (futile) throw new Error(futile)
+    for (const line of describeNeverRan(neverRan)) console.log(line)
+  }
+  return { seeds, steps, events, commands: counts, neverSucceeds, neverRan }
 }
 
 const isUpgrade = ({ previous }: Machine, { upgrade }: RunsOptions, seed: number): boolean =>
@@ -153,7 +166,7 @@ function playOnce(
   seed: number,
   plan: Plan | undefined,
   transcribe?: Transcribe,
-): Played & { readonly counts: CommandCounts } {
+): Played & { readonly counts: CommandCounts; readonly neverRan: readonly string[] } {
   const { nodes, learners, steps, faults } = options
   const upgrade = isUpgrade(machine, options, seed)
   // Without disks, one or two voters would lose the state when one of them restarts with the new build.
@@ -181,7 +194,11 @@ function playOnce(
   })
   // A wrong option is not a failure of this seed.
   if (played.error instanceof QuorateError && played.error.code === 'BadOption') throw played.error
-  return { ...(upgrade ? explainMissingSwitch(machine, played) : played), counts: clients?.counts ?? {} }
+  return {
+    ...(upgrade ? explainMissingSwitch(machine, played) : played),
+    counts: clients?.counts ?? {},
+    neverRan: clients?.coverage.listNeverRan() ?? listFunctions(machine),
+  }
 }
 
 function untestedUpgrade(machine: Machine, played: Played): SimulationFailure {

@@ -5,15 +5,13 @@ import type { OpenNode, Service } from '@quorate/server'
 import { type EffectAttempt, RunFailure } from '../../report/report.ts'
 import { formatValue } from '../../report/state-changes.ts'
 import { fullName, Transcript } from '../../report/transcript.ts'
+import { Coverage } from '../../simulate/coverage.ts'
 import { Bugs } from './bugs.ts'
 import type { AnyService, SimulateServiceOptions } from './options.ts'
 import type { ServiceCluster } from './service-cluster.ts'
 
 /** Ends the run from within any of its processes: the event loop stops at the first unhandled error. */
 const fail = (failure: RunFailure): void => void Promise.reject(failure)
-
-/** Returns whether a command is `$settings`, which runs `onSettings`, of the machine or of a part. */
-export const isSettingsCommand = (name: string): boolean => name.endsWith('$settings')
 
 export class Observer {
   readonly transcript: Transcript
@@ -23,8 +21,7 @@ export class Observer {
   readonly attempts: EffectAttempt[] = []
   readonly #machine: Machine
   readonly #invariant: SimulateServiceOptions<AnyService>['invariant']
-  /** The machine's functions that have run, such as `timer expire`. */
-  readonly #called = new Set<string>()
+  readonly #coverage: Coverage
 
   constructor(
     machine: Machine,
@@ -34,6 +31,7 @@ export class Observer {
     }: Pick<SimulateServiceOptions<AnyService>, 'invariant' | 'expectedErrors'>,
   ) {
     this.#machine = machine
+    this.#coverage = new Coverage(machine)
     this.bugs = new Bugs(expectedErrors, fail)
     this.#invariant = invariant
     this.transcript = new Transcript({
@@ -108,25 +106,15 @@ export class Observer {
     await cluster.clock.advance(1_000)
   }
 
-  /** Returns the commands, timers, effects and faults that have not run, such as `timer expire`. */
+  /** Returns the functions and faults that have not run, such as `timer expire`. */
   listNeverRan(faults: readonly string[]): string[] {
-    const { reducers, timers, effects } = this.#machine.functions
-    const functions = Object.entries({ command: reducers, timer: timers, effect: effects }).flatMap(
-      ([kind, all]) => [...all.keys()].map((name) => `${kind} ${name}`),
-    )
-    return [
-      ...functions.filter(
-        (each) => !this.#called.has(each) && (!each.includes('$') || isSettingsCommand(each)),
-      ),
-      ...faults.map((name) => `fault ${name}`).filter((each) => !(each in this.events)),
-    ].sort()
+    const unplayed = faults.map((name) => `fault ${name}`).filter((label) => !(label in this.events))
+    return [...this.#coverage.listNeverRan(), ...unplayed].sort()
   }
 
   #takeRecord(record: HistoryRecord): void {
     const { kind, outcome } = record
-    // No caller counts the successes of this command, so it has only run once a change was accepted.
-    if (!isSettingsCommand(record.name) || outcome.status === 'done')
-      this.#called.add(`${kind} ${fullName(record)}`)
+    this.#coverage.record(record)
     if (kind === 'command' && outcome.status === 'failed')
       this.bugs.reportCommand(fullName(record), outcome.error)
   }

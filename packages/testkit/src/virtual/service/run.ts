@@ -4,12 +4,13 @@ import { inspect } from 'node:util'
 import { type Connection, connect, ServiceError, ServiceRejection } from '@quorate/client'
 import { type Moment, RunFailure } from '../../report/report.ts'
 import type { AppliedCommand } from '../../report/transcript.ts'
+import { isSettingsCommand } from '../../simulate/coverage.ts'
 import type { SimulationResult } from '../../simulate/replicas/simulate.ts'
 import { mixSeeds, Random } from '../../simulate/world/random.ts'
 import type { VirtualProcess } from '../process.ts'
 import { fastForward } from './fast-forward.ts'
 import { faults } from './faults.ts'
-import { isSettingsCommand, type Observer } from './observer.ts'
+import type { Observer } from './observer.ts'
 import type {
   Acting,
   AnyService,
