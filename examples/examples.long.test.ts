@@ -65,16 +65,20 @@ const callWith = (curl: Curl) => async (id: number, path: string, input?: unknow
 
 async function useLocks(curl: Curl, loseFirstNode?: () => Promise<void>): Promise<void> {
   const call = callWith(curl)
-  const [name, ttlMs] = ['backup', 3_600_000]
-  const token = await call(1, '/commands/acquire', { name, holder: 'ann', ttlMs })
+  const name = 'backup'
+  const acquire = (id: number, owner: string, ttlMs = 3_600_000) =>
+    call(id, '/commands/acquire', { name, owner, ttlMs })
+
+  const { token } = await acquire(1, 'ann')
   await loseFirstNode?.()
-  is(await call(2, '/commands/acquire', { name, holder: 'bob' }), 'taken')
-  for (const verb of ['renew', 'release'])
-    is((await call(3, `/commands/${verb}`, { name, token })) ?? null, null)
-  const expiring = await call(3, '/commands/acquire', { name, holder: 'cyd', ttlMs: 2_000 })
-  ok((await call(2, '/commands/acquire?holdMs=50000', { name, holder: 'bob', ttlMs })) > expiring)
+  await acquire(3, 'cyd', 2_000)
+  const bob = await acquire(2, 'bob')
+  is(bob.status, 'waiting')
+  is(await call(3, '/commands/renew', { name, token }), 'held')
+
+  await call(3, '/commands/release', { name, token })
+  await waitUntil(async () => (await call(2, '/commands/renew', { name, token: bob.token })) === 'held')
   for (const verb of ['renew', 'release']) is(await call(3, `/commands/${verb}`, { name, token }), 'lost')
-  is(await call(3, '/queries/holder', name), 'bob')
 }
 
 test('lock-service: an expired lock passes to a waiting caller, and the CLI calls and watches', async () => {
@@ -84,12 +88,19 @@ test('lock-service: an expired lock passes to a waiting caller, and the CLI call
   const cli = (...args: string[]) =>
     follow(spawn(process.execPath, [...program('lock-service'), ...args, '--url', url]))
   const acquire = (name: string) =>
-    cli('call', 'acquire', JSON.stringify({ name, holder: 'ann', ttlMs: 600_000 }))
+    cli('call', 'acquire', JSON.stringify({ name, owner: 'ann', ttlMs: 600_000 }))
   await using watch = cli('watch', 'locks')
+  await watch.expect(/backup/)
   equal(await acquire('a').exit, [0, null])
+  const token = Number(await watch.expect(/"key":"a",.*?"owner":"ann","token":(\d+)/))
+  await using status = cli('watch', 'status', JSON.stringify({ name: 'a', token }))
+  await status.expect(/held/)
+
+  equal(await cli('config', 'set', 'waitersMax', '0').exit, [0, null])
   const second = acquire('a')
-  equal([await second.exit, second.output], [[3, null], "taken: ann holds 'a'\n"])
-  await watch.expect(/^\[{"key":"a","after":{"holder":"ann"/m)
+  equal(await second.exit, [3, null])
+  ok(second.output.startsWith('queue-full: '))
+
   // As with `| head -1`, the watch stops when it finds that nobody reads its next line.
   watch.child.stdout?.destroy()
   await acquire('b').exit
@@ -104,26 +115,30 @@ onDaemons('lock-service: a lock survives the node that granted it', async () => 
 
 /** Node 3 has fetched the greeting, and all nodes have the lower limit. */
 async function useStore(curl: Curl): Promise<void> {
-  is(await curl(3, '/greeting'), 'hello')
+  is(JSON.parse(await curl(3, '/greeting')).value, 'hello')
   const long = 'x'.repeat(16)
   is(await curl(3, '/a', '-XPUT', '-d', `${long}x`), 'The limit is 16 bytes')
-  await curl(2, '/a', '-XPUT', '-d', long)
-  is(await curl(1, '/a'), long)
-  await curl(3, '/a', '-XDELETE')
+  const revision = Number(await curl(2, '/a', '-XPUT', '-d', long))
+  is(await curl(3, '/a?ifRevision=0', '-XPUT', '-d', 'x'), "'/a' has changed")
+  equal(JSON.parse(await curl(1, '/a')), { value: long, revision })
+  await curl(3, `/a?ifRevision=${revision}`, '-XDELETE')
   is(await curl(1, '/a'), '')
 }
 
-test('config-store: it plays a state transfer and a CMAP change', async () => {
+test('config-store: it plays a state transfer and a CMAP change, and a watch follows a key', async () => {
   await using nodes = await startInMemory('config-store')
   await nodes.terminal.expect(/Node 3 has fetched \d+ bytes.*Node 1 now accepts values of up to 16/s)
+  await using watch = follow(spawn('curl', ['-sN', `${await nodes.url(2)}/a?watch`]))
+  await watch.expect(/^null\n/)
   await useStore(nodes.curl)
+  await watch.expect(/^null\n{"value":"x+","revision":\d+}\nnull\n/)
 })
 
 onDaemons('config-store: an empty node fetches the state, and corosync-cmapctl changes a limit', async () => {
   await using cluster = await CorosyncCluster.start({ nodes: 3 })
   const { curl, kill, startEmpty, terminal } = await startOnDaemons(cluster, 'config-store')
   await curl(3, '/greeting', '-XPUT', '-d', 'hello')
-  for (const id of ids) is(await curl(id, '/greeting'), 'hello')
+  for (const id of ids) is(JSON.parse(await curl(id, '/greeting')).value, 'hello')
   await kill(3)
   await startEmpty(3)
   await terminal(3).expect(/has fetched \d+ bytes of state from node [12]/)
@@ -177,7 +192,7 @@ onDaemons('job-scheduler: another node repeats the run of a killed one', async (
   })
 })
 
-test('the index lists all examples, and the three have at most 150 lines', () => {
+test('the index lists all examples, and the three machines are short and import only core and zod', () => {
   const read = (path: string) => readFileSync(`examples/${path}`, 'utf8')
   const listed = read('README.md').match(/(?<=^\| \[)[\w-]+/gm) ?? []
   equal(
@@ -185,8 +200,9 @@ test('the index lists all examples, and the three have at most 150 lines', () =>
     readdirSync('examples').filter((name) => !name.includes('.')),
   )
   for (const name of listed.slice(0, 3)) {
-    const files = readdirSync(`examples/${name}`).map((file) => read(`${name}/${file}`))
-    ok(files.join('').split('\n').length <= 150, name)
+    const code = read(`${name}/machine.ts`)
+    ok(code.split('\n').length < 100, name)
+    equal(code.match(/(?<= from ')[^']+/g), ['@quorate/core', 'zod'])
   }
 })
 

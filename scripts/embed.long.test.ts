@@ -1,6 +1,6 @@
 // The README's command gives a project the packages of a bare replica, and nothing of the server.
 
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { temporaryFolder } from '@quorate/test-support/temporary-folder'
 import { outcomeOf, run } from '@quorate/test-support/tools'
@@ -91,6 +91,18 @@ test('the project can test and simulate its machine, and the first screen of a f
     match(screen, /RangeError: a bug\n.*sum\.test\.ts:8:/)
     match(screen, /node \d +add\(7\) throws/)
   }
+})
+
+test('the machines of the three main examples pass their tests in the project', async () => {
+  const install = 'npm install zod tsx uvu'
+  match(readFileSync(join(root, 'examples/README.md'), 'utf8'), `\n${install}\n`)
+  await run('sh', ['-c', install], project)
+
+  for (const name of ['lock-service', 'config-store', 'job-scheduler']) {
+    cpSync(join(root, 'examples', name), join(project, name), { recursive: true })
+    match(await run('npx', ['tsx', `${name}/machine.test.ts`], project), /Passed: +[1-9]/)
+  }
+  match(await run('npx', ['tsx', 'config-store/main.ts', '--help'], project), 'Usage')
 })
 
 test.run()

@@ -1,4 +1,4 @@
-// A configuration store without @quorate/server: app.ts embeds the replica. ../README.md shows how to use it.
+// A configuration store without @quorate/server: app.ts embeds the replica. README.md shows how to use it.
 // npm run example -- config-store --dev
 
 import { resolve } from 'node:path'
@@ -27,6 +27,7 @@ if (options.dev) {
   const network = new MemoryNetwork({ nodes: voters })
   const open = (nodeid: number, map = new MemoryMap()) =>
     openApp({ transport: network.node(nodeid), voters, map, port: port && port + nodeid - 1 })
+
   const map = new MemoryMap()
   await using first = await open(1, map)
   await using _second = await open(2)
@@ -35,9 +36,12 @@ if (options.dev) {
     await third.replica.ready()
     console.log('\nNode 3 stops, misses a write, and joins again without any data:')
   }
+
   await first.replica.submit.put({ key: '/greeting', value: 'hello' })
   await using joiner = await open(3)
-  console.log(`Node 3 reads /greeting: ${await joiner.replica.read(({ values }) => values.get('/greeting'))}`)
+  const greeting = await joiner.replica.read(({ entries }) => entries.get('/greeting'))
+  console.log(`Node 3 reads /greeting: ${greeting?.value}`)
+
   console.log('\nA key changes in the CMAP of node 1, and all nodes follow. They then run until Ctrl-C:')
   await map.set('quorate.config-store.valueBytesMax', 'uint32', 16)
   await interrupted
