@@ -376,4 +376,8 @@ test.after(() => {
   socket.close()
 })
 
+test('a logger that reads the clock is pointed to the console', () => {
+  assert.throws(() => runGuarded(() => Date.now()), /logger.*console/)
+})
+
 test.run()

@@ -12,7 +12,7 @@
 import { toPrintable } from './printable.ts'
 
 const advice = {
-  time: 'use ctx.now (for dates, ctx.timeOfDay), or pass the time to the command as input',
+  time: 'use ctx.now (for dates, ctx.timeOfDay), or pass the time to the command as input. If a logger made this call, use the console instead',
   randomness: 'use ctx.random() or ctx.id(), or pass the value to the command as input',
   timer: 'use ctx.schedule',
   io: 'do it before submit, and pass its result to the command as input',
