@@ -22,7 +22,8 @@ export function convertValue(name: string, shape: Shape, given: unknown, depth =
   const value = chooseReading(name, shape, given, depth)
   if (value === undefined) {
     const needsQuotes = typeof given === 'number' && depth > 0 && shape.allows(`${given}`)
-    return { reason: `expected ${shape.describe()}${needsQuotes ? ', so put the number in quotes' : ''}` }
+    const hint = needsQuotes ? ', so put the number in quotes' : suggestUnits(name, shape)
+    return { reason: `expected ${shape.describe()}${hint}` }
   }
   if (typeof value !== 'object' || value instanceof Uint8Array) return { value }
 
@@ -119,10 +120,20 @@ const toBigint = (text: string): bigint | undefined => (wholeNumber.test(text) ?
 function parseUnit(name: string, text: string): number | undefined {
   // A bare number already has the unit of the name.
   if (!/[a-z]/i.test(text)) return undefined
-  const words = name.split(/(?=[A-Z])/)
-  if (words.includes('Ms')) return durationForm.test(text) ? parseDuration(text) : undefined
-  const bytes = words.some((word) => /^(bytes|size)$/i.test(word)) ? parseSize(text) : Number.NaN
+  if (isDuration(name)) return durationForm.test(text) ? parseDuration(text) : undefined
+  const bytes = isSize(name) ? parseSize(text) : Number.NaN
   return Number.isNaN(bytes) ? undefined : bytes
+}
+
+const splitWords = (name: string): string[] => name.split(/(?=[A-Z])/)
+const isDuration = (name: string): boolean => splitWords(name).includes('Ms')
+const isSize = (name: string): boolean => splitWords(name).some((word) => /^(bytes|size)$/i.test(word))
+
+/** Returns the end of an error message for a number that accepts units; otherwise an empty string. */
+function suggestUnits(name: string, shape: Shape): string {
+  if (!shape.allows(1)) return ''
+  if (isDuration(name)) return ', or a duration such as 500ms, 30s, 10m, 2h or 7d'
+  return isSize(name) ? ', or a size such as 500kB or 2GiB' : ''
 }
 
 /** Returns the array or object that a string holds as JSON, if any. */

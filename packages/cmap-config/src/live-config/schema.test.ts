@@ -34,6 +34,16 @@ test('text is converted to the type that the schema expects, and stays text if i
   assert.equal(refused, [])
 })
 
+test('a duration or size with an unknown unit is rejected with examples of valid units', async () => {
+  const schema = z.object({ bytesMax: z.int(), count: z.int(), ttlMs: z.int() }).partial()
+  const { reasons } = await read(schema, { bytesMax: '2 gigs', count: '10min', ttlMs: '10min' })
+
+  const [size = '', count, duration = ''] = reasons
+  assert.match(size, '2GiB')
+  assert.is(count, 'expected a whole number')
+  assert.match(duration, '10m')
+})
+
 test('numbers are converted to booleans or text if the schema expects them', async () => {
   const { value } = await read(service, { name: 7, fast: 1 })
   assert.equal(value, { size: 100, name: '7', fast: true })
