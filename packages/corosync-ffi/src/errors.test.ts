@@ -38,6 +38,21 @@ test('the hint says what to do, and is part of the message', () => {
   match(failure(statuses.CS_ERR_NO_RESOURCES).message, '/dev/shm')
 })
 
+test('CS_ERR_NOT_EXIST points to /dev/shm only if the call connects to the daemon', () => {
+  const hintOf = (call: string) => new CorosyncError('CS_ERR_NOT_EXIST', call).hint
+
+  for (const call of [
+    'cmap_initialize_map',
+    'cpg_model_initialize',
+    'quorum_model_initialize',
+    'votequorum_initialize',
+  ]) {
+    match(hintOf(call) ?? '', '/dev/shm')
+  }
+  is(hintOf('cmap_get'), undefined)
+  is(hintOf('cpg_iteration_initialize'), undefined)
+})
+
 test('an error without a known fix has no hint', () => {
   const error = failure(statuses.CS_ERR_BAD_HANDLE)
   is(error.hint, undefined)

@@ -18,6 +18,16 @@ const hints: Partial<Record<CorosyncErrorCode, string>> = {
   CS_ERR_NO_SPACE: 'Is /dev/shm full? (df /dev/shm)',
 }
 
+/** The functions that connect to the daemon, and so open the files that it creates in /dev/shm. */
+const connectingCalls = /^[a-z]+(_model)?_initialize/
+
+function findHint(code: CorosyncErrorCode, call: string): string | undefined {
+  if (code === 'CS_ERR_NOT_EXIST' && connectingCalls.test(call)) {
+    return "Does this process see Corosync's /dev/shm? A container must share it with the host (--ipc=host)."
+  }
+  return hints[code]
+}
+
 /** A call to corosync failed. */
 export class CorosyncError extends Error {
   override readonly name = 'CorosyncError'
@@ -30,7 +40,7 @@ export class CorosyncError extends Error {
   constructor(
     code: CorosyncErrorCode,
     call: string,
-    hint: string | undefined = hints[code],
+    hint: string | undefined = findHint(code, call),
     cause?: unknown,
   ) {
     super(`${call}: ${code}${hint === undefined ? '' : `. ${hint}`}`, cause === undefined ? {} : { cause })
