@@ -114,6 +114,9 @@ function isListening(path: string): Promise<boolean> {
 
 function explain(error: NodeJS.ErrnoException, port: number): Error {
   if (error.code !== 'EADDRINUSE') return error
-  const option = phrase({ cli: '--port', code: "the option 'port'" })
-  return new Error(`Port ${port} is already in use. Choose another one with ${option}`, { cause: error })
+  const advice = phrase({
+    cli: 'Choose another one with --port',
+    code: "If a hot reload started the node again, keep the first node on globalThis and reuse it. Otherwise, change the option 'port'",
+  })
+  return new Error(`Port ${port} is already in use. ${advice}`, { cause: error })
 }

@@ -73,7 +73,11 @@ let hasNode = false
 
 /** All nodes meet in one process group, which Corosync lets a process join only once. */
 function claimProcess(): Disposable {
-  if (hasNode) throw new Error('This process already has a node. Close it first, or use combineServices')
+  if (hasNode) {
+    throw new Error(
+      'This process already has a node. Close it first, or use combineServices. To reuse the node after a hot reload, keep it on globalThis',
+    )
+  }
   hasNode = true
   return {
     [Symbol.dispose]() {

@@ -118,7 +118,7 @@ test('the playground waits for its token, even if that takes longer than a deadl
 test('a port in use, or a string as dev, fails the start', async () => {
   const { port, other } = await occupyPort()
   await using _ = other
-  await assert.rejects(startNode(service, { ...options, port }), /is already in use/)
+  await assert.rejects(startNode(service, { ...options, port }), /is already in use.*hot reload.*globalThis/)
   await assert.rejects(startNode(service, { ...options, dev: 'false' as never }), TypeError)
 })
 
