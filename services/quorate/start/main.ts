@@ -80,6 +80,11 @@ const cli = createCli(
             showsBugs: true,
           })
     if (corosync) console.error('Starting three Corosync daemons, each in its own network namespace ...')
+    if (once && !corosync && !json) {
+      console.log(
+        'Three nodes run in this process. Corosync and the disks are simulated: add --corosync for real daemons.\n',
+      )
+    }
     if (once) await printTour(await openStage(), json, signal)
     else
       await servePlayground({

@@ -7,7 +7,7 @@ import { run } from './main-process.test-support.ts'
 test('--once prints the tour as text and exits with 0', async () => {
   const { stdout, code } = await run('--once')
   is(code, 0)
-  match(stdout, /^1\. Write a key\n.* as entry \d+, and committed/)
+  match(stdout, /^.*simulated.*\n\n1\. Write a key\n.* as entry \d+, and committed/)
   match(stdout, /Node 3 is alone/)
   match(stdout, /formed ring \S+ of nodes 1, 2, 3\n.* round: .* transfer: Node 3 .* from node [12]/s)
   match(stdout, /All three digests are equal again\./)
