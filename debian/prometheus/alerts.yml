@@ -90,7 +90,7 @@ groups:
           severity: critical
         annotations:
           summary: The nodes have different states, and no majority tells which is right.
-          hint: '"quorate status" names the nodes and the entries. Back up each node before you restart any.'
+          hint: '"quorate status" names the nodes and the repair. Do not restart or empty any node before you back up the running node with the right state.'
 
       # The group never recovers from this on its own.
       - alert: QuorateDataMissing

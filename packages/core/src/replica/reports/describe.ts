@@ -220,7 +220,9 @@ const warningTexts: WarningTexts = {
     `gives it up. ${impureReducer}`,
   'states-differ': ({ after, index, nodeids }) =>
     `The states of ${nodeids.map(nodes).join(' and ')} have differed since an entry between ${after + 1} and ${index}, and no majority ` +
-    `tells which is right. ${impureReducer} Back up each side. Then, only where the state is wrong, restart the replica with an empty storage.`,
+    `tells which is right. ${impureReducer} Do not restart or empty any replica yet. Stop the clients, and back up the replica ` +
+    'with the right state while it still runs. Then stop all replicas, fix the reducer, and restore that backup ' +
+    '(see "If the states differ" in docs/core/failures.md).',
   archived: () =>
     "The group no longer continues this replica's log: an operator has forced another one, or the voters have started a new group. This replica archives its state, and fetches that of the group.",
   'voters-differ': ({ voters, configured }) =>

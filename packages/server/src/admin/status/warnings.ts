@@ -38,7 +38,10 @@ const rules: { readonly [Notice in Warning['notice']]: Rule<Extract<Warning, { n
   'states-differ': ({ after, index, nodeids }) => ({
     code: 'states-differ',
     message: `The states of ${nodeids.map(nameNodes).join(' and ')} have differed since an entry between ${after + 1} and ${index}, and no majority tells which is right`,
-    hint: 'Fix the reducer that is not deterministic, and back up each side. Then, only where the state is wrong, restart the node with an empty data directory',
+    hint:
+      'Do not restart or empty any node yet. Stop the clients, and back up the node with the right state while it still runs: ' +
+      `"${cliName()} backup FILE --url URL", with only that node's URL. Then stop all nodes, fix the reducer that is not ` +
+      'deterministic, and restore that backup. See "If the states differ" in docs/core/failures.md',
     isCritical: true,
     lasts: ({ status }) => status.statesDiffer,
   }),
