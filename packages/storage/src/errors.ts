@@ -29,7 +29,8 @@ export function damaged(path: string, cause: Damage): QuorateError {
   return new QuorateError(
     'Malformed',
     `The storage in ${path} is damaged: ${cause.message}. Nothing in it was changed. Look for the cause (the kernel's ` +
-      "log, the disk's own tests). Then move the directory away, keep it, and open the replica with an empty one. " +
+      "log, the disk's own tests). Then move the directory away, and keep it. If this is the only voter, restore a " +
+      'backup, because an empty directory would start an empty group. Otherwise, open the replica with an empty directory. ' +
       'The replica fetches its state from the others, as long as a majority of the voters still has it. With the ' +
       'policy votequorum, the others lack whatever this replica has confirmed alone',
     { cause },

@@ -129,7 +129,7 @@ const obstacleTexts: ObstacleTexts = {
   bootstrap: ({ missing }, { force }) =>
     missing.length === 0
       ? 'the voters in the view have no state, but another member knows of an earlier group: start the voters that ' +
-        `have the data directories of that group, or start over with ${force}`
+        `have the data directories of that group. Only if these are lost for good, continue with the data that remains: see ${force}`
       : `the group has not started, because not all nodes have responded: start ${nodes(missing)}, or restart ` +
         `${them(missing)} if ${missing.length === 1 ? 'it already runs' : 'they already run'}`,
   ambiguous: ({ index, missing }, { force }) =>

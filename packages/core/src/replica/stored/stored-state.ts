@@ -16,6 +16,9 @@ import type { MachineVersions } from '../../wire/messages.ts'
 import type { LoadedState, LoopStorage } from '../loop/loop-storage.ts'
 import { fail } from '../open/options.ts'
 
+const damageAdvice =
+  'Keep it for investigation. If this is the only voter, restore a backup. Otherwise, open the replica with an empty data directory'
+
 /** Returns `storage` for the loop. Adds the owner to each write that fills an empty storage or archives the old content. */
 export function withOwner(storage: Storage, stored: LoadedState | null, owner: StorageOwner): LoopStorage {
   let isEmpty = stored === null
@@ -65,7 +68,7 @@ export function restoreStored(replicated: ReplicatedState, stored: LoadedState):
     throw new QuorateError(
       'Malformed',
       `The storage names ${snapshot.index} as the index of its snapshot, but the snapshot contains the state at ` +
-        `index ${replicated.index}: the storage is damaged. Keep it for investigation, and open the replica with an empty one`,
+        `index ${replicated.index}: the storage is damaged. ${damageAdvice}`,
     )
   checkLogCoversState(stored, replicated.index)
 }
@@ -77,8 +80,7 @@ function checkLogCoversState({ record, start, entries }: LoadedState, applied: I
   throw new QuorateError(
     'Malformed',
     `The storage has the state at index ${applied}, the entries from ${start.index + 1} to ${last}, and a commit index of ` +
-      `${record.commit}. These do not fit together: the storage is damaged. Keep it for investigation, and open the ` +
-      'replica with an empty one',
+      `${record.commit}. These do not fit together: the storage is damaged. ${damageAdvice}`,
   )
 }
 

@@ -1,0 +1,143 @@
+// Follows the advice for damaged and lost data directories, most of which is in docs/storage.md.
+
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { backUp } from '@quorate/storage'
+import { waitUntil } from '@quorate/test-support/wait-until'
+import { test } from 'uvu'
+import { is } from 'uvu/assert'
+import { findNewest, Hosts } from './hosts.test-support.ts'
+
+/** Stops a node, and corrupts the row `first` in its log so that the node no longer starts. */
+async function damage(hosts: Hosts, nodeid: number): Promise<void> {
+  await hosts.stop([nodeid])
+
+  const entries = readdirSync(hosts.directory(nodeid), { recursive: true, withFileTypes: true })
+  for (const file of entries.filter((entry) => entry.isFile())) {
+    const path = join(file.parentPath, file.name)
+    writeFileSync(path, readFileSync(path, 'latin1').replace('first', 'fir5t'), 'latin1')
+  }
+
+  is(await hosts.start([nodeid]).catch(({ code }) => code), 'Malformed')
+}
+
+test('voters with damaged directories start empty, one at a time', async () => {
+  await using hosts = new Hosts()
+  await hosts.start()
+  await hosts.add('first')
+
+  for (const nodeid of [1, 2, 3]) {
+    await damage(hosts, nodeid)
+    hosts.moveAway([nodeid])
+    await hosts.start([nodeid])
+    await hosts.replica(nodeid).ready()
+  }
+
+  await hosts.assertRows(['first'])
+})
+
+test('a single voter with a damaged directory restores a backup', async () => {
+  await using hosts = new Hosts([1])
+  await hosts.start()
+  await hosts.add('first')
+  const file = hosts.unusedPath()
+  await backUp(hosts.replica(1), file)
+  await damage(hosts, 1)
+
+  hosts.moveAway()
+  await hosts.restore(file)
+  await hosts.start()
+
+  await hosts.assertRows(['first'])
+})
+
+test('with votequorum, a running voter refills a damaged directory', async () => {
+  await using hosts = new Hosts([1, 2], { policy: 'votequorum' })
+  await hosts.start()
+  await hosts.add('first')
+  await damage(hosts, 1)
+
+  hosts.moveAway([1])
+  await hosts.start([1])
+
+  await hosts.assertRows(['first'])
+})
+
+test('with votequorum, damage on the voter that stopped last needs force', async () => {
+  await using hosts = new Hosts([1, 2], { policy: 'votequorum' })
+  await hosts.start()
+  await hosts.add('first')
+  await hosts.stop([2])
+  await damage(hosts, 1)
+
+  hosts.moveAway([1])
+  await hosts.start()
+  await hosts.waitForObstacle(2, 'lost-data')
+  hosts.replica(2).force({})
+
+  await hosts.assertRows(['first'])
+})
+
+test("if all voters are empty, force continues with a learner's data", async () => {
+  const voters = [1, 2, 3]
+  await using hosts = new Hosts([...voters, 4], { voters })
+  await hosts.start(voters)
+  await hosts.start([4], { role: 'learner' })
+  await hosts.add('first')
+  await hosts.stop(voters)
+  hosts.moveAway(voters)
+  await hosts.start(voters)
+  await waitUntil(() => {
+    const { obstacle } = hosts.replica(1).status
+    return obstacle?.reason === 'bootstrap' && obstacle.missing.length === 0
+  })
+
+  hosts.replica(1).force({})
+
+  await hosts.assertRows(['first'])
+})
+
+test('after the loss of a majority, the newest remaining directory is restored', async () => {
+  await using hosts = new Hosts([1, 2, 3, 4, 5])
+  await hosts.start()
+  await hosts.add('first')
+  await hosts.stop([1])
+  await hosts.add('second')
+  await hosts.stop()
+  hosts.moveAway([3, 4, 5])
+
+  const newest = await findNewest(hosts.moveAway([1, 2]))
+  await hosts.restore(await hosts.backUp(newest))
+  await hosts.start()
+
+  await hosts.assertRows(['first', 'second'])
+})
+
+test('a restore is undone, although the node that stopped last was behind', async () => {
+  await using hosts = new Hosts()
+  await hosts.start()
+  await hosts.add('first')
+  const file = hosts.unusedPath()
+  await backUp(hosts.replica(1), file)
+  await hosts.stop([1])
+  await hosts.add('second')
+  await hosts.stop()
+  await hosts.start([1])
+  await hosts.waitForObstacle(1, 'no-quorum')
+  await hosts.stop()
+
+  const oldDirectories = hosts.moveAway()
+  await hosts.restore(file)
+  await hosts.start()
+  await hosts.assertRows(['first'])
+
+  const undoFile = await hosts.backUp(await findNewest(oldDirectories))
+  await hosts.stop()
+  hosts.moveAway()
+  await hosts.restore(undoFile)
+  await hosts.start()
+
+  await hosts.assertRows(['first', 'second'])
+})
+
+test.run()
