@@ -79,8 +79,10 @@ export function historyChanged(versions: Versions, { index, nodeVersion }: Store
     'MachineChanged',
     `Replaying the stored log up to entry ${index} gives another state than this replica had, so confirmed results ` +
       `would change. The storage is unchanged. ${upgrade}If you changed a reducer, initial or limits, restore ` +
-      `${newVersionAdvice(versions.machine)}. If the other nodes run well with this build, a reducer may not be ` +
-      'deterministic: start this node with an empty storage. If the old code is lost, follow "If you forget to raise ' +
+      `${newVersionAdvice(versions.machine)}. If a majority still runs with this build, a reducer may not be ` +
+      'deterministic: keep those nodes running, and start only this node with an empty data directory. If it then diverges, ' +
+      'follow "If the states differ" in docs/core/failures.md. ' +
+      'If the old code is lost, or no node starts with it, follow "If you forget to raise ' +
       `the version" in the documentation, with --accept-history ${index} (in openReplica: acceptHistory)`,
   )
 }
