@@ -17,7 +17,7 @@ import { mustPauseFetching, persist, persistChunk } from './disk.ts'
 import { stallCollectionsMax } from './donor.ts'
 import { adopt, commitUpTo, leadsTo } from './epoch.ts'
 import { Log } from './log.ts'
-import { notify, send, stop } from './output.ts'
+import { chooseDataAdvice, notify, send, stop } from './output.ts'
 import { archiveIfEarlier, isOfLaterGeneration } from './round/force.ts'
 import { refuse } from './round/refuse.ts'
 import { resetTakeover } from './round/takeover.ts'
@@ -331,7 +331,7 @@ function complete(state: State, joiner: JoinerState): void {
 export function onMismatch(state: State, from: Process, mismatch: Mismatch): void {
   const { joiner, index } = mismatch
   if (joiner !== state.self.incarnation || joinerFor(state, from, mismatch) === null) return
-  const text = `The committed entries of this replica up to index ${index} differ from those of the group. This replica keeps its state. Find out which of the two logs is right, and then archive the other one`
+  const text = `The committed entries of this replica up to index ${index} differ from those of the group. This replica keeps its state. ${chooseDataAdvice}`
   stop(state, 'mismatch', text)
 }
 

@@ -14,7 +14,7 @@ import type { Install, RefuseReason } from '../../wire/messages.ts'
 import { serveEarlyFetches } from '../donor.ts'
 import { adopt } from '../epoch.ts'
 import { beginJoining } from '../joiner.ts'
-import { stop } from '../output.ts'
+import { chooseDataAdvice, stop } from '../output.ts'
 import { memberKey, type PromiseState, type State } from '../state.ts'
 import { beginTime } from '../time.ts'
 import { archiveState, isOfLaterGeneration } from './force.ts'
@@ -92,7 +92,7 @@ function meetStranger(state: State, { group, participants }: Install): void {
     (each) => !state.epoch.participants.some((own) => sameProcess(own, each)),
   )
   if (!hasOurQuorum(state, others)) return
-  const text = `A majority of the voters has started another group of the same name (group id ${group.random}). This replica belongs to group id ${state.group.random}. Its state is kept. If the other group is the right one, archive this state and restart this replica`
+  const text = `A majority of the voters has started another group of the same name (group id ${group.random}). This replica belongs to group id ${state.group.random}. Its state is kept. ${chooseDataAdvice}`
   stop(state, 'other-group', text)
 }
 
@@ -149,7 +149,7 @@ function contradictsCommit(state: State, { base, chain, ballot }: Install): bool
   const conflict = differs
     ? `differs at index ${base} from the entry that this replica has committed`
     : `ends at index ${base}, but this replica has committed up to ${commit}`
-  const text = `The log chosen for epoch ${describeBallot(ballot)} ${conflict}. This replica keeps its state. Find out whether a majority of the voters lost their data, or an operator forced a log. Then archive this state and restart this replica`
+  const text = `The log chosen for epoch ${describeBallot(ballot)} ${conflict}. This replica keeps its state. Find out whether a majority of the voters lost their data, or an operator forced a log. ${chooseDataAdvice}`
   stop(state, 'commit-cut', text)
   return true
 }

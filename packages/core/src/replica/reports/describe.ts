@@ -45,8 +45,8 @@ function describeUnable({ needed: { machine, protocol }, nodeids, names }: Unabl
 }
 
 const chooseGroup =
-  'back up both, and compare their data. Keep the group that clients have used. Only then move the ' +
-  'data directories of the other group away, and restart its nodes with a list of voters that includes those of the group that you keep'
+  'back up both, and compare their data. Keep the group that clients have used. Only then stop all nodes outside of that group, ' +
+  'move their data directories away, and start them with a list of voters that includes those of the group that you keep'
 
 /** The side without data is the one that must change. */
 function describeStrangers({ nodeids, data, policy }: Extract<Obstacle, { reason: 'strangers' }>): string {
