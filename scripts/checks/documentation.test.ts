@@ -61,15 +61,19 @@ test('every link to a heading leads to an existing heading', () => {
 
 const read = (path: string): string => readFileSync(join(root, path), 'utf8')
 
-test('each test that SECURITY.md names exists', () => {
-  const links = [...read('SECURITY.md').matchAll(/\]\((\S+\.ts)(?: "([^"]+)")?\)/g)]
-  const broken = links.filter(([, file = '', name]) => name === undefined || !read(file).includes(name))
-  ok(links.length > 0)
-  equal(
-    broken.map(([link]) => link),
-    [],
-  )
-})
+for (const page of ['SECURITY.md', 'docs/advice.md']) {
+  test(`each test that ${page} names exists`, () => {
+    const links = [...read(page).matchAll(/\]\((\S+\.ts)(?: "([^"]+)")?\)/g)]
+    const broken = links.filter(
+      ([, file = '', name]) => name === undefined || !read(join(dirname(page), file)).includes(name),
+    )
+    ok(links.length > 0)
+    equal(
+      broken.map(([link]) => link),
+      [],
+    )
+  })
+}
 
 test('each rule of docs/calls.md that the code cites exists', () => {
   const rules = read('docs/calls.md')
