@@ -51,6 +51,23 @@ test('a single voter with a damaged directory restores a backup', async () => {
   await hosts.assertRows(['first'])
 })
 
+test("a single voter with a damaged directory restores a learner's data", async () => {
+  await using hosts = new Hosts([1, 2], { voters: [1] })
+  await hosts.start([1])
+  await hosts.start([2], { role: 'learner' })
+  await hosts.add('first')
+  await damage(hosts, 1)
+
+  await hosts.stop()
+  const file = await hosts.backUp(hosts.directory(2))
+  hosts.moveAway()
+  await hosts.restore(file)
+  await hosts.start([1])
+  await hosts.start([2], { role: 'learner' })
+
+  await hosts.assertRows(['first'])
+})
+
 test('with votequorum, a running voter refills a damaged directory', async () => {
   await using hosts = new Hosts([1, 2], { policy: 'votequorum' })
   await hosts.start()

@@ -123,7 +123,7 @@ export class Hosts {
       '--node',
       `${nodeid}`,
       '--voters',
-      `${this.#nodeids}`,
+      `${this.#options.voters ?? this.#nodeids}`,
     )
   }
 
