@@ -104,12 +104,13 @@ test("if all voters are empty, force continues with a learner's data", async () 
   await hosts.stop(voters)
   hosts.moveAway(voters)
   await hosts.start(voters)
-  await waitUntil(() => {
-    const { obstacle } = hosts.replica(1).status
+  const reportsEarlierGroup = (nodeid: number): boolean => {
+    const { obstacle } = hosts.replica(nodeid).status
     return obstacle?.reason === 'bootstrap' && obstacle.missing.length === 0
-  })
+  }
+  const reporter = await waitUntil(() => [...voters, 4].find(reportsEarlierGroup))
 
-  hosts.replica(1).force({})
+  hosts.replica(reporter).force({})
 
   await hosts.assertRows(['first'])
 })
