@@ -3,7 +3,7 @@
 
 import { compareBallots } from '../../model/ballot.ts'
 import { beginning, type Position } from '../../model/entry.ts'
-import { unite } from '../../model/group.ts'
+import { allVoters, unite } from '../../model/group.ts'
 import type { Member } from '../../model/identity.ts'
 import { noTimeOfDay } from '../../model/time-of-day.ts'
 import type { Install } from '../../wire/messages.ts'
@@ -20,18 +20,31 @@ import { isLater } from './strangers.ts'
 import { dropInstall, dropPartial, leaveEpoch } from './view.ts'
 
 /**
- * Whether a forced round waits beyond its collection timeout, because it needs a node that is late (R5.30). Unless the
- * order names a log, it needs every node, because even a standby may have the best one.
+ * Whether a forced round waits beyond its collection timeout, because it needs a node that is late (R5.30).
  * Each takeover doubles the timeout, so another node that hangs costs only some seconds.
  */
 export function awaitsNeededNode(state: State, round: RoundState, { members }: ViewState): boolean {
   const { force, promises, refusals } = round
   if (force === null) return false
-  const needed = force.logOf === null ? members.map(({ nodeid }) => nodeid) : [force.logOf]
+
+  const needed = force.logOf === null ? listNeededNodes(state, round, members) : [force.logOf]
   const responded = [...promises.values(), ...refusals.values()].map(({ from }) => from.nodeid)
   const isLate = ({ nodeid }: Member): boolean =>
     needed.includes(nodeid) && !force.missing.includes(nodeid) && !responded.includes(nodeid)
   return state.collectionMs < state.timeouts.collectionMsMax ? members.some(isLate) : isLate(state.self)
+}
+
+/**
+ * Returns the nodes that an order without a chosen log needs. These are the voters, unless no PROMISE has shown a log so
+ * far. The round would then start an empty group, although a standby or learner that is late may have the data.
+ */
+function listNeededNodes(
+  state: State,
+  { promises }: RoundState,
+  members: readonly Member[],
+): readonly number[] {
+  const hasLog = [...promises.values()].some(({ promise }) => !promise.blank)
+  return hasLog ? allVoters(state.voters) : members.map(({ nodeid }) => nodeid)
 }
 
 /** Whether a forced round has lost its order. The operator may know that it has failed, so it must stay undone (R5.30). */

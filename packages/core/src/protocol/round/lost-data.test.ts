@@ -132,6 +132,26 @@ test('an order to an empty voter waits for a slow standby that has the only log'
   assert.is(ensemble.words(1), 'confirmed')
 })
 
+test('a hung learner does not delay an order if a voter has a log', () => {
+  const { ensemble } = withUnmountedMajority()
+  ensemble.start(4).hung = true
+  ensemble.view([1, 2, 3, 4])
+
+  ensemble.force(1, {})
+  ensemble.pass(200)
+
+  assertAllHave(ensemble, 'old')
+})
+
+test('a stranger does not keep the members from learning why the group waits', () => {
+  const { ensemble } = withUnmountedMajority()
+  ensemble.start(4, { mayVote: true, voters: { nodeids: [4], policy: 'majority' } })
+  ensemble.view([1, 2, 3, 4])
+  ensemble.pass(500)
+
+  for (const id of [1, 2, 3]) assert.is(ensemble.actor(id).obstacle, 'lost-data', `node ${id}`)
+})
+
 for (let size = 2; size <= 7; size++) {
   test(`${size} voters heal automatically exactly if at most half of them lose their data`, () => {
     const voters = Array.from({ length: size }, (_, index) => index + 1)

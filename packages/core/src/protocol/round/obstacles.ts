@@ -5,19 +5,23 @@
 import { allVoters, isQuorum, type VoterSet } from '../../model/group.ts'
 import { type Obstacle, reportObstacle } from '../output.ts'
 import { memberKey, type PromiseState, type RoundResponses, type State } from '../state.ts'
-import { absentVoters, type Choice, chooseLog } from './choose-log.ts'
+import { absentVoters, type Choice, candidatesOf, chooseLog } from './choose-log.ts'
 import { type Attendance, attendanceOf, judgeView, votersOf } from './primary.ts'
 import { explainSplit } from './siblings.ts'
 import { countable, explainStrangers, findStrangers, groupOf, mayNeverHaveStarted } from './strangers.ts'
 
 /**
- * Reports the obstacle of a round that another member coordinates, once all members have promised (R5.10). If a member
- * stays silent, this replica learns the obstacle only when it takes over as coordinator (R5.4).
+ * Reports the obstacle of a round that another member coordinates, once all members but known strangers have promised
+ * (R5.10). If a member stays silent, this replica learns the obstacle only when it takes over as coordinator (R5.4).
  */
 export function observeRound(state: State, { delivered, isInstalled }: PromiseState): void {
   const { view, uncounted } = state
   if (view === null || isInstalled) return
-  if (!view.members.every((member) => delivered.has(memberKey(member)))) return
+
+  const strangers = findStrangers(state)
+  const awaited = view.members.filter(({ nodeid }) => !strangers.has(nodeid))
+  if (!awaited.every((member) => delivered.has(memberKey(member)))) return
+
   // The operator would mistake the obstacle of this round for the outcome of a pending order (R5.30).
   if (state.force !== null) return
   // A replica that is left out, or that has met a sibling generation, already has a better explanation.
@@ -29,6 +33,9 @@ export function observeRound(state: State, { delivered, isInstalled }: PromiseSt
   if (responses.length === 0 || group === 'two') return
 
   const attendance = attendanceOf(round, view, votersOf(state, group, responses), responses)
+  // A bootstrap also depends on the REFUSEs of strangers, which only the coordinator collects (R5.23).
+  if (attendance.silent.length > 0 && candidatesOf(attendance.all).length === 0) return
+
   const obstacle = findObstacle(state, attendance)
   if (obstacle !== null) reportObstacle(state, obstacle)
 }
