@@ -331,7 +331,7 @@ test('a bug in a route cannot fill the log', async () => {
 })
 
 test('without a majority, a node goes by what it last knew, and still lets tokens expire', async () => {
-  await using group = await openCounters({ insecure: false })
+  await using group = await openCounters({ insecure: false, optionsOf: () => ({ storage: undefined }) })
   const expiresAtMs = Date.now() + 3_600_000
   await group.createToken('ann', { role: 'reader', token: tokenOf('ann'), expiresAtMs })
   const { cut } = await keepOpen(group, 1, 'ann')

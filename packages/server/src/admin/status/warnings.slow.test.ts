@@ -6,7 +6,7 @@ import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
 import { equal, is, match, not } from 'uvu/assert'
 import { patientLimits } from '../../counter.test-support.ts'
-import { DevGroup } from '../../node/dev-group.ts'
+import { DevGroup, type DevOptions } from '../../node/dev-group.ts'
 import { defineService } from '../../service/define-service.ts'
 
 let outside = 0
@@ -35,8 +35,8 @@ type Group = DevGroup<typeof first>
 
 const routes = (): void => {}
 
-const open = (): Promise<Group> =>
-  DevGroup.open(defineService({ machine: first, routes }), { log: null, limits: patientLimits })
+const open = (options: DevOptions = {}): Promise<Group> =>
+  DevGroup.open(defineService({ machine: first, routes }), { log: null, limits: patientLimits, ...options })
 
 /** Waits until node 3 lists a problem, or no longer lists it. */
 async function untilProblem(group: Group, code: string, isListed = true): Promise<Status> {
@@ -56,7 +56,7 @@ const second = (migrate: () => object, reducers = {}): Machine =>
   defineMachine({ name: 'buggy', version: 2, previous: first, initial: () => ({}), migrate, reducers })
 
 test('states that differ are a critical problem until they agree, and the probes still pass', async () => {
-  await using group = await open()
+  await using group = await open({ optionsOf: () => ({ storage: undefined }) })
   const { replica, app } = group.node(3)
   await replica.submit.differ()
   // Replicas compare their states in each new epoch.
@@ -66,9 +66,13 @@ test('states that differ are a critical problem until they agree, and the probes
   match(body, /^quorate_problems\{code="states-differ",critical="true",node="\d"\} 1$/m)
   match(body, 'quorate_warnings_total{notice="states-differ"} 1')
   equal([(await app.inject('/healthz')).statusCode, (await app.inject('/readyz')).statusCode], [200, 200])
+
+  // The empty nodes replay the log and outvote node 3. To keep its state, an operator would restore a backup instead.
   isFixed = true
   await group.crash(2)
   await Promise.all([group.restart(1), group.restart(2)])
+  await untilProblem(group, 'lost-data')
+  replica.force({})
   await untilProblem(group, 'states-differ', false)
 })
 
