@@ -234,7 +234,7 @@ testRule(
     for (const load of ['effects', 'timers'] as const) {
       for (const chain of chains) {
         const what = `${load} through ${chain}`
-        const group = new Group({ State })
+        const group = new Group({ State, timersMax: 100 })
         group.start('root', { chain, load }, 30)
         // A full memory must not stop these timers.
         group.limitMemory(1)
@@ -262,6 +262,15 @@ test('a periodic timer without a worker stops at effectsMax, and continues when 
   group.free()
   group.pass(5_000)
   equal([group.replicated.effects.size, group.postponed], [5, 0])
+})
+
+test('cron timers can still schedule their follow-ups if commands have filled timersMax', () => {
+  const group = new Group({ timersMax: 5 })
+  group.start('root', { chain: ['cron', 'after'] }, 5)
+
+  group.pass(31_000)
+
+  equal([group.finished.length, group.postponed], [5, 0])
 })
 
 test('a timer that no user caused is not dropped if it exceeds a limit on its own', () => {
