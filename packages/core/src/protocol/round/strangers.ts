@@ -48,9 +48,20 @@ export function isOutsider(state: State, claim: Claim, inChoice: boolean): boole
 }
 
 /** Remembers a member's claim until the view ends, because the member may send nothing more (R5.6, R5.51). */
-export function noteClaim({ view }: State, from: Process, { group, voters }: Claim): void {
-  if (view?.members.some((member) => sameMember(member, from)))
-    view.claims.set(memberKey(from), { nodeid: from.nodeid, group, voters })
+export function noteClaim(
+  state: State,
+  from: Process,
+  { type, group, voters }: Prepare | PromiseMessage | Refuse | Install,
+): void {
+  const { view } = state
+  if (!view?.members.some((member) => sameMember(member, from))) return
+
+  // A stranger that has just sent its first INSTALL names no group until it adopts that epoch. A REFUSE from that moment
+  // may be its last message, and must not hide the new group.
+  const known = view.claims.get(memberKey(from))
+  if (type === 'refuse' && group === null && known !== undefined && isStranger(state, known)) return
+
+  view.claims.set(memberKey(from), { nodeid: from.nodeid, group, voters })
 }
 
 /** Returns the claims of the strangers in the view, by node id. */

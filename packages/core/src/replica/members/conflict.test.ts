@@ -13,7 +13,10 @@ import type { Warning } from '../reports/warnings.ts'
 const machine = defineMachine({ name: 'empty', version: 1, initial: () => ({}), reducers: {} })
 const nodes = [1, 2, 3]
 
-async function openGroup(listVoters: (nodeid: number) => number[]) {
+async function openGroup(
+  listVoters: (nodeid: number) => number[],
+  start: 'together' | 'in turn' = 'together',
+) {
   const network = new MemoryNetwork({ nodes })
   const lastWarnings = new Map<number, Warning>()
 
@@ -29,7 +32,13 @@ async function openGroup(listVoters: (nodeid: number) => number[]) {
     return replica
   }
 
-  const replicas = await Promise.all(nodes.map(open))
+  const opening: Promise<Replica>[] = []
+  for (const nodeid of nodes) {
+    opening.push(open(nodeid))
+    if (start === 'in turn') await opening.at(-1)
+  }
+
+  const replicas = await Promise.all(opening)
   await Promise.all(replicas.map((replica) => replica.ready()))
   return {
     network,
@@ -53,11 +62,13 @@ async function assertAllWarn(
   }
 }
 
-test('replicas that each list only themselves as voters warn of each other', async () => {
-  await using group = await openGroup((nodeid) => [nodeid])
+for (const start of ['together', 'in turn'] as const) {
+  test(`replicas that each list only themselves as voters warn of each other, if they start ${start}`, async () => {
+    await using group = await openGroup((nodeid) => [nodeid], start)
 
-  await assertAllWarn(group, /another group of the same name.*list of voters/)
-})
+    await assertAllWarn(group, /another group of the same name.*list of voters/)
+  })
+}
 
 test('replicas that were forced separately warn when they meet', async () => {
   await using group = await openGroup(() => nodes)
