@@ -74,11 +74,14 @@ async function useLocks(curl: Curl, loseFirstNode?: () => Promise<void>): Promis
   await acquire(3, 'cyd', 2_000)
   const bob = await acquire(2, 'bob')
   is(bob.status, 'waiting')
-  is(await call(3, '/commands/renew', { name, token }), 'held')
+  is(await call(3, '/commands/renew', { name, token, ttlMs: 60_000 }), 'held')
 
   await call(3, '/commands/release', { name, token })
-  await waitUntil(async () => (await call(2, '/commands/renew', { name, token: bob.token })) === 'held')
-  for (const verb of ['renew', 'release']) is(await call(3, `/commands/${verb}`, { name, token }), 'lost')
+  await waitUntil(
+    async () => (await call(2, '/commands/renew', { name, token: bob.token, ttlMs: 60_000 })) === 'held',
+  )
+  for (const verb of ['renew', 'release'])
+    is(await call(3, `/commands/${verb}`, { name, token, ttlMs: 60_000 }), 'lost')
 }
 
 test('lock-service: an expired lock passes to a waiting caller, and the CLI calls and watches', async () => {

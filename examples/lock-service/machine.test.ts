@@ -34,7 +34,7 @@ test('holders and waiters expire unless they renew', () => {
 
   assert.equal(findStatus(stage.state.locks, cyd), 'held')
   assert.throws(() => stage.submit.release(ann), { code: 'lost' })
-  assert.throws(() => stage.submit.renew(bob), { code: 'lost' })
+  assert.throws(() => stage.submit.renew({ ...bob, ttlMs: 60_000 }), { code: 'lost' })
 })
 
 test('the setting limits the number of waiters', () => {

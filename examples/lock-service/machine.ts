@@ -13,7 +13,7 @@ interface Request {
 type Queue = readonly Request[]
 
 const name = z.string().min(1).max(100)
-const ttlMs = z.int().min(1_000).max(3_600_000).default(60_000)
+const ttlMs = z.int().min(1_000).max(3_600_000)
 
 /** Identifies a request. */
 export const ticket = z.object({ name, token: z.int() })
@@ -40,7 +40,8 @@ export const machine = defineMachine({
   initial: () => ({ locks: new Table<Queue>() }),
   rejections: ['queue-full', 'lost'],
   inputs: {
-    acquire: z.object({ name, owner: name, ttlMs }),
+    acquire: z.object({ name, owner: name, ttlMs: ttlMs.default(60_000) }),
+    // A default here would silently shorten the lease of a caller who acquired with a longer TTL.
     renew: ticket.extend({ ttlMs }),
     release: ticket,
   },
