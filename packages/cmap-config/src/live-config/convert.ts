@@ -110,7 +110,7 @@ const wholeNumber = /^[+-]?\d+$/
 /** Returns `undefined` if the string is not a number, or is a whole number that would lose digits. */
 function toNumber(text: string): number | undefined {
   if (!/^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i.test(text)) return undefined
-  const isExact = wholeNumber.test(text) ? Number.isSafeInteger : Number.isFinite
+  const isExact = wholeNumber.test(text.replace(/\.0*$/, '')) ? Number.isSafeInteger : Number.isFinite
   return isExact(Number(text)) ? Number(text) : undefined
 }
 

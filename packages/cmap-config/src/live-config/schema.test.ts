@@ -205,6 +205,7 @@ const conversions: Record<string, readonly [string, z.ZodType, ...(readonly [unk
     ['Infinity', rejected],
     ['1e999', rejected],
     ['9007199254740993', rejected],
+    ['9007199254740993.0', rejected],
   ],
   boolean: ['a', z.boolean(), ['Yes', true], ['off', false], ['1', true], [0, false], [2, rejected]],
   string: [
