@@ -281,7 +281,7 @@ test('a rolling restart causes no alert, although each node is away for four min
 })
 
 test('a blank node that joins causes no alert, unless its transfer takes over an hour', async () => {
-  await using nodes = await openNodes()
+  await using nodes = await openNodes(withoutDisks)
   const before = hold(await scrapeAll(nodes), 5)
   await nodes.crash(3)
   await nodes.restart(3)

@@ -31,7 +31,7 @@ export function pageSuite(name: string): { readonly suite: uvu.Test<PageContext>
   }
   suite.before(async (context) => {
     await build({ root: 'packages/page', logLevel: 'warn' })
-    context.group = await DevGroup.open(service, { log: null })
+    context.group = await DevGroup.open(service, { log: null, optionsOf: () => ({ storage: undefined }) })
     context.browser = await chromium.launch({ executablePath, args: ['--no-sandbox'] })
     context.show = async (address, { rejectsWebSockets, ...options } = {}) => {
       const browsing = await context.browser.newContext(options)

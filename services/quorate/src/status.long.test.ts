@@ -9,7 +9,7 @@ import { version } from './version.ts'
 const test = suite<{ nodes: Nodes }>('quorate status')
 
 test.before(async (context) => {
-  context.nodes = await openNodes()
+  context.nodes = await openNodes({ optionsOf: () => ({ storage: undefined }) })
   process.env['QUORATE_URL'] = urlsOf(context.nodes)[0] ?? ''
 })
 test.after(({ nodes }) => nodes.close())

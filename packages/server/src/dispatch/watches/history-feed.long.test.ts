@@ -21,7 +21,12 @@ const test = suite<Context>('watches')
 const entriesMax = 32
 
 test.before.each(async (context) => {
-  const group = await DevGroup.open(notes, { log: null, limits: patientLimits, history: { entriesMax } })
+  const group = await DevGroup.open(notes, {
+    log: null,
+    limits: patientLimits,
+    history: { entriesMax },
+    optionsOf: () => ({ storage: undefined }),
+  })
   const client = connect<typeof notes>(
     [1, 2, 3].map((nodeid) => group.url(nodeid)),
     { responseTimeoutMs: 60_000 },
