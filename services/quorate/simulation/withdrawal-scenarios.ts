@@ -69,6 +69,17 @@ export const withdrawalScenarios: Readonly<Record<string, () => Promise<void>>> 
     assert.ok(await scene.act(() => session.tryAcquire('b')))
   }),
 
+  'a stall extends the wait for a withdrawal, as it extends any other call': scenario(once, async (scene) => {
+    const { cluster, options } = scene
+    const session = await scene.act(() => new LockClient(options).openSession({ ttlMs: 300_000 }))
+
+    const stalling = cluster.stall(deadlineMs + 3_000)
+    await assert.rejects(scene.act(() => session.acquire('a', { signal: AbortSignal.timeout(100) })))
+
+    assert.equal(await scene.attempt(() => session.acquire('a', { waitMs: 0 })), 'ok')
+    await stalling
+  }),
+
   'replacing a lost session does not extend the deadline of an acquire': scenario(once, async (scene) => {
     const locks = openClient(scene)
     const held = await scene.act(() => locks.acquire('a'))

@@ -30,8 +30,8 @@ export class Commands {
   readonly calls: LockCalls
   readonly lease: RenewableLease
   readonly session: string
-  /** For each lock with pending withdrawals, a promise that resolves when all of them have finished. */
-  readonly #withdrawals = new Map<string, Promise<void>>()
+  /** The requests that are being withdrawn, by id, each with the locks that it asked for. */
+  readonly #withdrawals = new Map<string, readonly string[]>()
   #generation = 0
 
   constructor(calls: LockCalls, lease: RenewableLease, session: string) {
@@ -113,20 +113,32 @@ export class Commands {
    * ends, because the service could otherwise grant a lock that nobody would release (C4.9).
    */
   withdraw(id: string, locks: readonly string[]): void {
-    // Only a closed client throws, and its session expires.
-    const cancelled = this.cancel(id, true).catch(() => {})
+    this.#withdrawals.set(id, locks)
 
-    for (const lock of locks) {
-      const pending = Promise.all([this.#withdrawals.get(lock), cancelled]).then(() => {
-        if (this.#withdrawals.get(lock) === pending) this.#withdrawals.delete(lock)
-      })
-      this.#withdrawals.set(lock, pending)
-    }
+    // Only a closed client throws, and its session expires.
+    const forget = (): void => void this.#withdrawals.delete(id)
+    this.cancel(id, true).then(forget, forget)
   }
 
-  /** Returns the pending withdrawals of requests for these locks. */
-  listWithdrawals(locks: readonly string[]): Promise<void>[] {
-    return locks.flatMap((lock) => this.#withdrawals.get(lock) ?? [])
+  /** Returns the ids of the requests for any of these locks that are still being withdrawn. */
+  listWithdrawals(locks: readonly string[]): string[] {
+    const overlapping = [...this.#withdrawals].filter(([, wanted]) =>
+      wanted.some((lock) => locks.includes(lock)),
+    )
+    return overlapping.map(([id]) => id)
+  }
+
+  /**
+   * Waits until these requests are withdrawn. It sends their releases again, which is harmless, so that the ordinary
+   * rules for retries decide how long the caller waits, also during a stall (C3.7).
+   *
+   * @throws as `send`
+   */
+  async finishWithdrawals(ids: readonly string[], options: RetryOptions): Promise<void> {
+    for (const id of ids) {
+      if (this.#withdrawals.has(id)) await this.send('release', () => ({ id }), options)
+      this.#withdrawals.delete(id)
+    }
   }
 
   /** Ends the lease if the error says that the session has ended. Returns the error. */

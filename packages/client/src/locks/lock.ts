@@ -7,7 +7,6 @@ import { checkDuration } from '../base/encode.ts'
 import { inDoubt, ServiceError } from '../base/errors.ts'
 import type { RequestStatus, WantedLock } from '../types.ts'
 import { type Commands, holdMs, isUnapplied } from './commands.ts'
-import { waitWithin } from './wait-within.ts'
 
 /** A lock to acquire. A plain name asks for the lock exclusively. */
 export type Want = string | WantedLock
@@ -90,7 +89,7 @@ export async function acquire(
   try {
     // An abandoned request may still hold the lock, so that this one would find it busy or report a deadlock.
     const withdrawals = commands.listWithdrawals(locks)
-    if (withdrawals.length > 0) await waitWithin(Promise.all(withdrawals), retry, commands.calls.nodes)
+    if (withdrawals.length > 0) await commands.finishWithdrawals(withdrawals, retry)
 
     isSent = true
     response = await commands.send('acquire', fields, hold)
