@@ -223,7 +223,7 @@ test('two voters that lose their state: QuorateDataMissing, QuorateNoQuorum', as
   await Promise.all([nodes.crash(2), nodes.crash(3)])
   await Promise.all([nodes.restart(2), nodes.restart(3)])
 
-  const during = await scrapeAll(nodes, 'lost-data lost-data lost-data')
+  const during = await scrapeAll(nodes, 'lost-data')
   await expectAlerts([hold(before, 5), hold(during)], ['QuorateDataMissing', 'QuorateNoQuorum'])
 })
 

@@ -67,7 +67,7 @@ test('an invalid value is reported once, and the last valid one stays in use', a
   assert.equal(reported, [['set', 7, 7, ['service.tags.0']]])
   assert.is(problems.length, 1)
   const [[problem]] = problems as [[ConfigProblem]]
-  assert.equal(problem, { key: 'service.size', reason: 'expected a number' })
+  assert.equal(problem, { key: 'service.size', reason: 'expected a number, or a size such as 500kB or 2GiB' })
   assert.equal(config.problems, [problem])
   map.change({ 'service.size': 5000 })
   await sleep(0)
