@@ -18,7 +18,7 @@ import {
   type Stay,
 } from './transport-log.ts'
 
-/** What the logs of a group show about one ring. */
+/** The history of one ring, as the logs of a group show it. */
 export interface RingHistory {
   readonly stays: readonly Stay[]
   readonly sent: SentMessages
