@@ -1,6 +1,6 @@
 // Exports of `@quorate/core/internal`: what only our own packages need. Any release may change them.
 
-export { parseInput } from './machine/define/input-schemas.ts'
+export { issuePathOf, parseInput } from './machine/define/input-schemas.ts'
 export { defaultMachineLimits } from './machine/define/limits.ts'
 export { catchParseError, needsNewerSchema } from './machine/define/newer-inputs.ts'
 export { SettingsSchema } from './machine/define/settings/schema.ts'

@@ -63,8 +63,13 @@ export function parseInput(schema: Schema, command: string, input: unknown): unk
 /** Maximum number of issues in a message. A short input can have tens of thousands. */
 const issuesMax = 10
 
-function describeIssue({ message, path = [] }: StandardSchemaV1.Issue): string {
-  const keys = path.map((part) => String(typeof part === 'object' ? part.key : part))
+/** Returns the keys that lead from the input to the value that an issue is about. */
+export const issuePathOf = ({ path = [] }: Pick<StandardSchemaV1.Issue, 'path'>): PropertyKey[] =>
+  path.map((part) => (typeof part === 'object' ? part.key : part))
+
+function describeIssue(issue: StandardSchemaV1.Issue): string {
+  const { message } = issue
+  const keys = issuePathOf(issue).map(String)
   return keys.length === 0 ? shorten(message) : `${shorten(keys.join('.'))}: ${shorten(message)}`
 }
 

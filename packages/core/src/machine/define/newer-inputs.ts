@@ -4,6 +4,7 @@
 
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { QuorateError } from '../../errors.ts'
+import { issuePathOf } from './input-schemas.ts'
 
 /** The result of a schema: the input as the schema returned it, or the error that `parseInput` threw. */
 export type ParseResult =
@@ -54,5 +55,5 @@ function listIssuePaths(error: unknown): PropertyKey[][] {
   if (!(error instanceof QuorateError && error.code === 'InvalidInput')) return []
 
   const issues = error.cause as readonly StandardSchemaV1.Issue[]
-  return issues.map(({ path = [] }) => path.map((part) => (typeof part === 'object' ? part.key : part)))
+  return issues.map(issuePathOf)
 }

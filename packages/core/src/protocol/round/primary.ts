@@ -19,7 +19,7 @@ import type { Obstacle } from '../output.ts'
 import { memberKey, type PrepareResponse, type RoundResponses, type State, type ViewState } from '../state.ts'
 import { absentVoters, candidatesOf, highestEpoch, isIntact, type Promised } from './choose-log.ts'
 import { mayNeverHaveStarted, namesGroup } from './strangers.ts'
-import { findEvidence, nobodyElseGoesOn } from './votequorum.ts'
+import { findEvidence, nobodyElseGoesOn, votersIn } from './votequorum.ts'
 
 /** Facts about the members, as the coordinator knows them when it decides. */
 export interface Attendance {
@@ -144,8 +144,8 @@ function judgeLostData(attendance: Attendance, epoch: EpochRecord): Primary {
 }
 
 /** Only a forced round or a restore creates an epoch whose participants are no quorum (R5.30, R5.35). */
-function isChosenByOperator(set: VoterSet, { participants }: EpochRecord): boolean {
-  const voting = participants.filter(({ role }) => role === 'voter').map(({ nodeid }) => nodeid)
+function isChosenByOperator(set: VoterSet, epoch: EpochRecord): boolean {
+  const voting = votersIn(epoch).map(({ nodeid }) => nodeid)
   return !isQuorum(set, voting)
 }
 

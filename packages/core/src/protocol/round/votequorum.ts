@@ -11,7 +11,7 @@ import { candidatesOf, highestEpoch, isHere, type Promised } from './choose-log.
 import type { Attendance } from './primary.ts'
 import { isApart } from './siblings.ts'
 
-const votersIn = ({ participants }: EpochRecord): Participant[] =>
+export const votersIn = ({ participants }: EpochRecord): Participant[] =>
   participants.filter(({ role }) => role === 'voter')
 
 const votesIn = (epoch: EpochRecord, nodeid: number): boolean =>

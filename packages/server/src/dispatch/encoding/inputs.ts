@@ -2,7 +2,12 @@
 
 import { type Codec, fromPlainForm, plainJson } from '@quorate/client/internal'
 import { QuorateError, type Schema } from '@quorate/core'
-import { catchParseError, needsNewerSchema, parseInput as parseWithSchema } from '@quorate/core/internal'
+import {
+  catchParseError,
+  issuePathOf,
+  needsNewerSchema,
+  parseInput as parseWithSchema,
+} from '@quorate/core/internal'
 import { RequestError, ServiceBug } from '../../errors.ts'
 import { bodyBytesMax } from '../../overload/limits.ts'
 import type { AnyOperation } from '../../service/operation.ts'
@@ -122,14 +127,11 @@ function restoreTypes(input: unknown, name: string, schema: Schema): Root {
   return root
 }
 
-const keysOf = ({ path = [] }: Issue): PropertyKey[] =>
-  path.map((part) => (typeof part === 'object' ? part.key : part))
-
 /** The schema's own message would ask for a type that JSON cannot have. */
 function rejectOtherForm(issue: Issue): void {
   const form = forms.get(`${issue.expected}`.toLowerCase())
   if (form === undefined) return
-  const field = keysOf(issue).map(String).join('.') || 'The input'
+  const field = issuePathOf(issue).map(String).join('.') || 'The input'
   throw new RequestError(400, 'bad-request', `${field} must be ${form.example}`)
 }
 
@@ -147,7 +149,7 @@ function tryParse(schema: Schema, name: string, root: Root): readonly Issue[] {
 
 /** Returns the conversions that remove an issue; `null` if its value is not the plain form of the expected type. */
 function planRepairs(root: object, base: readonly unknown[], issue: Issue): (() => void)[] | null {
-  const keys = [...base, ...keysOf(issue)]
+  const keys = [...base, ...issuePathOf(issue)]
   for (const branch of issue.errors ?? []) {
     const plans = branch.map((each) => planRepairs(root, keys, each))
     if (plans.every((plan) => plan !== null)) return plans.flat()
