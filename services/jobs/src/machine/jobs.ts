@@ -228,12 +228,16 @@ export function due(state: Draft, name: string, ctx: Context): void {
   const passedMs = untilMs === null ? 0 : untilMs - dueMs
   const lastDueMs = dueMs + passedMs - (everyMs === null ? 0 : passedMs % everyMs)
   changeJob(state, name, { lastDueMs })
-  // A cron timer repeats automatically. Set it again only if it must skip the due times until `untilMs`.
-  if (everyMs !== null || (untilMs !== null && job.spec.cron !== undefined))
-    schedule(ctx, { ...job, lastDueMs })
+
   const occasion = { dueMs, untilMs, cause: { type: 'schedule' }, account: job.account } as const
   if (ending === null) startJob(state, ctx, job, occasion)
   else recordNotBegun(state, ctx, job, { ...occasion, target: null }, ending)
+
+  // A cron timer repeats automatically. Set it again only if it must skip the due times until `untilMs`. This comes
+  // last, because it discards the known times, which `isLastTime` reads.
+  if (everyMs !== null || (untilMs !== null && job.spec.cron !== undefined)) {
+    schedule(ctx, { ...job, lastDueMs })
+  }
 }
 
 /** Starts the first of the jobs that follow an event, and sets a timer for the rest. */

@@ -134,4 +134,21 @@ test('it is missed if one record stands for it and for earlier times of an outag
   }
 })
 
+test('a paused job misses it in an outage that ends before the expiry, and only skips earlier times', () => {
+  const outcomeAfter = (outage: string, schedule: JobSpec) => {
+    const jobs = new Jobs()
+    jobs.put('a', { ...schedule, expires })
+    jobs.pause('a')
+    jobs.outage(outage)
+    return jobs.history('a')
+  }
+
+  for (const schedule of [{ cron: '*/20 * * * *' }, { every: '20m' }]) {
+    equal(outcomeAfter('1h 25m', schedule), ['00:20-01:25 missed'])
+    equal(outcomeAfter('1h 5m', schedule), ['00:20-01:05 skipped'])
+  }
+  // The machine knows only the next few times of a cron expression.
+  equal(outcomeAfter('1h 25m', { cron: '1-20 * * * *' }), ['00:01-01:25 missed'])
+})
+
 test.run()

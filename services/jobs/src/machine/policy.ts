@@ -137,8 +137,18 @@ export function isLastTime(
   if (cause.type !== 'schedule' || dueMs > expiresMs) return false
   if (atMs !== null) return true
 
-  const [nextMs = ctx.timeOfDay] = everyMs === null ? ctx.timesOf(dueTimer(name)) : [dueMs + everyMs]
-  return Math.max(nextMs, untilMs ?? dueMs) > expiresMs
+  // After an outage, one run stands for all due times until `untilMs`.
+  const coveredMs = untilMs ?? dueMs
+  if (everyMs !== null) {
+    const lastCoveredMs = coveredMs - ((coveredMs - dueMs) % everyMs)
+    return lastCoveredMs + everyMs > expiresMs
+  }
+
+  const nextMs = ctx.timesOf(dueTimer(name)).find((timeMs) => timeMs > coveredMs)
+  if (nextMs !== undefined) return nextMs > expiresMs
+
+  // A long outage can cover all known times of a cron expression. A needless alert is then better than a missing one.
+  return untilMs === null ? ctx.timeOfDay > expiresMs : Number.isFinite(expiresMs)
 }
 
 const isLate = (dueMs: number, nowMs: number): boolean => nowMs - dueMs > onTimeMs
