@@ -70,6 +70,9 @@ importers:
       '@quorate/testkit':
         specifier: workspace:*
         version: link:packages/testkit
+      '@quorate/util':
+        specifier: workspace:*
+        version: link:packages/util
       '@types/node':
         specifier: 20.19.43
         version: 20.19.43
@@ -166,6 +169,9 @@ importers:
       '@quorate/lease':
         specifier: workspace:*
         version: link:../lease
+      '@quorate/util':
+        specifier: workspace:*
+        version: link:../util
       eventsource-parser:
         specifier: 3.1.1
         version: 3.1.1
@@ -178,9 +184,9 @@ importers:
       '@quorate/corosync-ffi':
         specifier: workspace:*
         version: link:../corosync-ffi
-      '@quorate/lease':
+      '@quorate/util':
         specifier: workspace:*
-        version: link:../lease
+        version: link:../util
       '@standard-schema/spec':
         specifier: 1.1.0
         version: 1.1.0
@@ -193,6 +199,9 @@ importers:
       '@quorate/lease':
         specifier: workspace:*
         version: link:../lease
+      '@quorate/util':
+        specifier: workspace:*
+        version: link:../util
       '@standard-schema/spec':
         specifier: 1.1.0
         version: 1.1.0
@@ -214,9 +223,9 @@ importers:
 
   packages/corosync-ffi:
     dependencies:
-      '@quorate/lease':
+      '@quorate/util':
         specifier: workspace:*
-        version: link:../lease
+        version: link:../util
       koffi:
         specifier: 3.3.4
         version: 3.3.4
@@ -240,7 +249,11 @@ importers:
         specifier: workspace:*
         version: link:../corosync-ffi
 
-  packages/lease: {}
+  packages/lease:
+    dependencies:
+      '@quorate/util':
+        specifier: workspace:*
+        version: link:../util
 
   packages/page:
     devDependencies:
@@ -405,6 +418,8 @@ importers:
       '@quorate/server':
         specifier: workspace:*
         version: link:../server
+
+  packages/util: {}
 
   services/jobs:
     dependencies:

@@ -69,6 +69,7 @@ test('npm run embed installs a working replica without the server or zod', async
     'lease',
     'storage',
     'testkit',
+    'util',
   ])
   equal(
     readdirSync(modules).filter((name) => /^(zod|@?fastify|quorate)/.test(name)),

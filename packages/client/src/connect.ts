@@ -1,7 +1,7 @@
 // The typed client of any service that `defineService` has made. Its types come from the service's definition, and
 // nothing is generated.
 
-import { createByName } from '@quorate/lease/internal'
+import { createByName } from '@quorate/util'
 import type { SignalOptions } from './base/abort.ts'
 import type { CommandOptions, Operations, ServiceCallsOptions } from './base/calls.ts'
 import {

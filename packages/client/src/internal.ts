@@ -1,6 +1,6 @@
 // Exports of `@quorate/client/internal`: what only our own packages need. Any release may change them.
 
-export { recognizeCopies, TransientMap } from '@quorate/lease/internal'
+export { recognizeCopies, TransientMap } from '@quorate/util'
 export { type InputOf, type ResultOf, ServiceCalls } from './base/calls.ts'
 export { backupType } from './base/channels/http-channel.ts'
 export {

@@ -2,7 +2,7 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import { CorosyncError, checkObject, checkType } from '@quorate/corosync-ffi'
-import { signalOptionProblem } from '@quorate/lease/internal'
+import { signalOptionProblem } from '@quorate/util'
 import type { CmapChange } from './cmap/handle.ts'
 import type { CmapValue } from './cmap/values.ts'
 import type {

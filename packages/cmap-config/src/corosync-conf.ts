@@ -1,4 +1,4 @@
-import { recognizeCopies } from '@quorate/lease/internal'
+import { recognizeCopies } from '@quorate/util'
 
 /** A line `key: value`. */
 export interface ConfKey {

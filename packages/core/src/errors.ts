@@ -1,5 +1,5 @@
 import { inspect } from 'node:util'
-import { reasonOf, recognizeCopies } from '@quorate/lease/internal'
+import { reasonOf, recognizeCopies } from '@quorate/util'
 import { isError } from './realms.ts'
 
 /**

@@ -1,7 +1,7 @@
 // Exports for simulators: the synchronous event loop that runs in production, and models of Corosync and a disk. Any
 // release may change these exports.
 
-export { createByName } from '@quorate/lease/internal'
+export { createByName } from '@quorate/util'
 export { failOnProblem, unknownName } from './check-options.ts'
 export { describeEvent } from './contracts/transport-log.ts'
 export {

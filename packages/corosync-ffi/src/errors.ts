@@ -1,4 +1,4 @@
-import { recognizeCopies } from '@quorate/lease/internal'
+import { recognizeCopies } from '@quorate/util'
 
 /**
  * Name of a `cs_error_t` in corosync/corotypes.h, or one of Quorate's codes. `LIBRARY_MISSING`: the shared library or a

@@ -1,5 +1,5 @@
 import { createRequire } from 'node:module'
-import { reasonOf } from '@quorate/lease/internal'
+import { reasonOf } from '@quorate/util'
 import type koffi from 'koffi'
 import { CorosyncError, unwrap } from './errors.ts'
 

@@ -7,8 +7,7 @@
 // A timer is not enough to end a lease. After a pause of the process, the holder may continue before the timer fires.
 // So a lease reads the clock whenever somebody asks.
 
-import { allowManyListeners } from './listeners.ts'
-import { checkSignalOption } from './signal-option.ts'
+import { allowManyListeners, checkSignalOption } from '@quorate/util'
 
 /** A lease as its holder sees it. `spawnLeased` of `@quorate/lease/process` accepts it. */
 export interface HeldLease {

@@ -1,4 +1,4 @@
-import { signalOptionProblem } from '@quorate/lease/internal'
+import { signalOptionProblem } from '@quorate/util'
 import { ServiceError } from './errors.ts'
 
 /** The options of a call that can only be aborted. */

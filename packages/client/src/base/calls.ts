@@ -1,6 +1,6 @@
 // Calls the operations of a service by their names. `connect` and the clients of our services are built on this.
 
-import { recognizeCopies } from '@quorate/lease/internal'
+import { recognizeCopies } from '@quorate/util'
 import { checkSignalOption, throwIfAborted } from './abort.ts'
 import { type CallOptions, holdMsMax } from './channels/messages.ts'
 import type { Node } from './channels/node.ts'

@@ -1,6 +1,6 @@
 // The error class of all clients, and how a response of a service becomes a result or an error.
 
-import { recognizeCopies } from '@quorate/lease/internal'
+import { recognizeCopies } from '@quorate/util'
 import { NoResponse } from './channels/transport.ts'
 import type { NodeResponse, Outcome } from './request.ts'
 

@@ -5,7 +5,7 @@
 // application or the node is cut off.
 
 import { Lease, RenewableLease } from '@quorate/lease'
-import { pause, reasonOf, stackOf } from '@quorate/lease/internal'
+import { pause, reasonOf, stackOf } from '@quorate/util'
 import type { ServiceCalls } from '../base/calls.ts'
 import type { Node } from '../base/channels/node.ts'
 import { rejectField } from '../base/encode.ts'

@@ -1,6 +1,6 @@
 // Keeps a session alive. Each confirmed renewal extends the client's lease, and names the TTL by which it does.
 
-import { pause } from '@quorate/lease/internal'
+import { pause } from '@quorate/util'
 import { policies } from '../base/retry/policies.ts'
 import type { Commands } from './commands.ts'
 import { renewalDelayMs } from './session-ttl.ts'

@@ -2,7 +2,7 @@
 // It may miss events, so all locks are checked whenever a stream starts, and every few seconds while there is no
 // stream.
 
-import { pause } from '@quorate/lease/internal'
+import { pause } from '@quorate/util'
 import { ServiceError } from '../base/errors.ts'
 import type { Commands } from './commands.ts'
 import type { Lock } from './lock.ts'

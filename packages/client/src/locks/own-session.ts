@@ -1,7 +1,7 @@
 // The session with which a `LockClient` acquires locks itself. It is opened when it is first needed, and again after it
 // has ended. The locks of an ended session stay lost: only requests that were not granted move to the next one.
 
-import { pause } from '@quorate/lease/internal'
+import { pause } from '@quorate/util'
 import { throwIfAborted } from '../base/abort.ts'
 import { checkDuration } from '../base/encode.ts'
 import { ServiceError } from '../base/errors.ts'

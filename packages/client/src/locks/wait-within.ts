@@ -1,4 +1,4 @@
-import { allowManyListeners } from '@quorate/lease/internal'
+import { allowManyListeners } from '@quorate/util'
 import { ServiceError } from '../base/errors.ts'
 import type { RetryOptions } from '../base/retry/loop.ts'
 

@@ -2,7 +2,7 @@
 // both `liveConfig` and settings.
 
 import { isUtf8 } from 'node:buffer'
-import { durationForm, parseDuration, parseSize } from '@quorate/lease/internal'
+import { durationForm, parseDuration, parseSize } from '@quorate/util'
 import type { Shape } from './shape.ts'
 
 /** A converted value, or the reason why there is none. The reason never contains the value. */

@@ -1,6 +1,6 @@
 import { EventEmitter, once } from 'node:events'
 import { isDeepStrictEqual } from 'node:util'
-import { checkSignalOption } from '@quorate/lease/internal'
+import { checkSignalOption } from '@quorate/util'
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import type { ConfigSource, SourceChanges, Tracking } from '../config-map.ts'
 import { ConfigError, type ConfigProblem, describeProblems, reportNew } from './problems.ts'

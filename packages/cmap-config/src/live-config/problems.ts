@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import { recognizeCopies } from '@quorate/lease/internal'
+import { recognizeCopies } from '@quorate/util'
 import leven, { closestMatch } from 'leven'
 
 /** A key whose value is not used, or a section that the schema rejects as a whole. It omits the value, which may be a secret. */

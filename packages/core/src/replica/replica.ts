@@ -1,6 +1,6 @@
 // The class that applications use. The runtime (runtime.ts) does the work.
 
-import { createByName } from '@quorate/lease/internal'
+import { createByName } from '@quorate/util'
 import { failOnProblem, nodeidsProblem, unknownName } from '../check-options.ts'
 import { badOption, QuorateError } from '../errors.ts'
 import type { Parts } from '../machine/define/combine.ts'

@@ -3,8 +3,7 @@ import { randomUUID } from 'node:crypto'
 import { readdirSync, readFileSync } from 'node:fs'
 import { constants } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { recognizeCopies } from '../copies.ts'
-import { checkSignalOption } from '../signal-option.ts'
+import { checkSignalOption, recognizeCopies } from '@quorate/util'
 import { type Guarded, guard } from './guard.ts'
 
 /** Permission to do something for a limited time, for example a lock. */

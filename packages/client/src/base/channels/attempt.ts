@@ -1,7 +1,7 @@
 // One attempt to get a response from a node. A call may be slow, but its node must not be silent: while the response takes
 // long, the attempt checks that the node still responds to probes (C2.1 of docs/calls.md).
 
-import { allowManyListeners, type TransientMap } from '@quorate/lease/internal'
+import { allowManyListeners, type TransientMap } from '@quorate/util'
 import type { CurrentCredentials } from '../credentials.ts'
 import type { NodeResponse, Request } from '../request.ts'
 import { NoResponse } from './transport.ts'

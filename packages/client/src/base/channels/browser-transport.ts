@@ -1,6 +1,6 @@
 // Sends requests in browsers. `fetch` does not tell why a request has failed, so every such request may have arrived.
 
-import { reasonOf } from '@quorate/lease/internal'
+import { reasonOf } from '@quorate/util'
 import { webSocketPath } from './messages.ts'
 import {
   type Message,

@@ -1,6 +1,6 @@
 // Sends each request to a node as one HTTP request.
 
-import { reasonOf } from '@quorate/lease/internal'
+import { reasonOf } from '@quorate/util'
 import { encodeJson } from '../encode.ts'
 import { isUnavailable } from '../errors.ts'
 import { parseJson } from '../json.ts'

@@ -4,7 +4,7 @@
 import { createHash, randomBytes } from 'node:crypto'
 import type { ClientRequest, IncomingHttpHeaders } from 'node:http'
 import type { Socket } from 'node:net'
-import { reasonOf } from '@quorate/lease/internal'
+import { reasonOf } from '@quorate/util'
 import type { WebSocketConnection, WebSocketListener } from './transport.ts'
 import { closeCodes, encodeFrame, FrameReader, opcodes, type Received } from './web-socket-frames.ts'
 

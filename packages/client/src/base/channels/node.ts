@@ -1,7 +1,7 @@
 // Talks to one URL: a node, or a proxy in front of one or several. Calls share a WebSocket. Other requests use HTTP, and so
 // do calls if a proxy rejects the upgrade. Nothing is sent twice here.
 
-import { reasonOf, TransientMap } from '@quorate/lease/internal'
+import { reasonOf, TransientMap } from '@quorate/util'
 import { openTransport } from '#transport'
 import { checkSignalOption, type SignalOptions } from '../abort.ts'
 import { type CredentialOptions, Credentials } from '../credentials.ts'

@@ -10,7 +10,7 @@ import {
   type SecureContext,
   type SecureContextOptions,
 } from 'node:tls'
-import { reasonOf } from '@quorate/lease/internal'
+import { reasonOf } from '@quorate/util'
 import type { TlsOptions } from './transport.ts'
 
 /** Where Debian, Red Hat, SUSE and Alpine keep their certificates. */

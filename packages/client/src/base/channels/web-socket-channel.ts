@@ -1,6 +1,6 @@
 // One WebSocket to a node. It carries any number of calls and streams, and is never reopened.
 
-import { TransientMap } from '@quorate/lease/internal'
+import { TransientMap } from '@quorate/util'
 import { isUnavailable } from '../errors.ts'
 import { parseJson } from '../json.ts'
 import type { Request } from '../request.ts'

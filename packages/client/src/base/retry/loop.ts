@@ -1,6 +1,6 @@
 // The one loop that repeats requests. It makes the attempts of a call, and carries out what `decide` says after each.
 
-import { pause } from '@quorate/lease/internal'
+import { pause } from '@quorate/util'
 import { type Channel, Silence, type Timeouts } from '../channels/attempt.ts'
 import type { Node } from '../channels/node.ts'
 import { NoResponse } from '../channels/transport.ts'

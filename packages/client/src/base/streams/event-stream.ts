@@ -4,7 +4,7 @@
 // Most streams start with an event. If a stream ends without any event, a proxy may have held its events back. The
 // caller then gets `missed`, whose data is `{}`. It also gets this event repeatedly while no node has room for the stream.
 
-import { pause } from '@quorate/lease/internal'
+import { pause } from '@quorate/util'
 import { createParser, type EventSourceMessage } from 'eventsource-parser'
 import { throwIfAborted } from '../abort.ts'
 import type { Node } from '../channels/node.ts'

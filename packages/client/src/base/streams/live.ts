@@ -1,6 +1,6 @@
 // Live values: each keeps the current result of a watch, for as long as it has subscribers.
 
-import { pause } from '@quorate/lease/internal'
+import { pause } from '@quorate/util'
 import { checkSignalOption, type SignalOptions, throwIfAborted } from '../abort.ts'
 import { inDoubt, ServiceError } from '../errors.ts'
 import type { Nodes } from '../nodes.ts'

@@ -1,7 +1,7 @@
 // How long a call may take: until its deadline, or until its signal fires.
 
 import { inspect } from 'node:util'
-import { signalOptionProblem } from '@quorate/lease/internal'
+import { signalOptionProblem } from '@quorate/util'
 import { namesOf, unknownName } from '../../check-options.ts'
 import { QuorateError } from '../../errors.ts'
 import { type Caller, isCaller } from '../../machine/run/caller.ts'

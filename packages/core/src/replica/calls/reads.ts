@@ -1,6 +1,6 @@
 // Linearizable reads. Each waits until the engine reports that the state is recent enough.
 
-import { TransientMap } from '@quorate/lease/internal'
+import { TransientMap } from '@quorate/util'
 import { QuorateError } from '../../errors.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Input } from '../../protocol/input.ts'

@@ -2,7 +2,7 @@
 // admit it. The engine then knows it by its `request`. Once it is sent, it has a `number` in this replica's session
 // (docs/protocol/sessions.md).
 
-import { TransientMap } from '@quorate/lease/internal'
+import { TransientMap } from '@quorate/util'
 import { type Outcome, QuorateError } from '../../errors.ts'
 import type { ParsedCommand } from '../../machine/history/machine-view.ts'
 import { withCaller } from '../../machine/run/caller.ts'

@@ -1,7 +1,7 @@
 // One attempt to perform an effect. It runs the handler and determines the outcome.
 
 import { type HeldLease, Lease } from '@quorate/lease'
-import { reasonOf } from '@quorate/lease/internal'
+import { reasonOf } from '@quorate/util'
 import { messageOf, QuorateError, Rejection } from '../../errors.ts'
 import { decode } from '../../machine/data/decode.ts'
 import { frozenCopy } from '../../machine/data/frozen-copy.ts'

@@ -3,7 +3,7 @@
 // process that hangs.
 
 import { Lease } from '@quorate/lease'
-import { reasonOf } from '@quorate/lease/internal'
+import { reasonOf } from '@quorate/util'
 import type { EffectRules } from '../../machine/effects/definitions.ts'
 import { type Effects, leadership, reservedKey } from '../../machine/effects/effects.ts'
 import type { Incarnation } from '../../model/identity.ts'

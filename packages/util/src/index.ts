@@ -1,5 +1,4 @@
-// Exports of `@quorate/lease/internal`: small helpers that have nothing to do with leases. They live here because this is
-// the only package that both the replica and the browser's client depend on. Any release may change them.
+// Small helpers that several of Quorate's packages share. They run in browsers, too. Any release may change them.
 
 export { createByName } from './by-name.ts'
 export { recognizeCopies } from './copies.ts'
