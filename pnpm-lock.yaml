@@ -396,12 +396,12 @@ importers:
       '@commander-js/extra-typings':
         specifier: 14.0.0
         version: 14.0.0(commander@14.0.3)
-      '@quorate/cmap-config':
-        specifier: workspace:*
-        version: link:../cmap-config
       '@quorate/core':
         specifier: workspace:*
         version: link:../core
+      '@quorate/util':
+        specifier: workspace:*
+        version: link:../util
       commander:
         specifier: 14.0.3
         version: 14.0.3

@@ -35,16 +35,6 @@ export type {
   WritableMap,
 } from './config-map.ts'
 export {
-  type ConfComment,
-  type ConfEntry,
-  type ConfKey,
-  type ConfSection,
-  CorosyncConf,
-  CorosyncConfError,
-  formatCorosyncConf,
-  parseCorosyncConf,
-} from './corosync-conf.ts'
-export {
   type ConfigChange,
   type ConfigDifference,
   type LiveConfig,

@@ -29,6 +29,7 @@ export {
   type ImpairOptions,
   type WaitOptions,
 } from './cluster/cluster.ts'
+export type { ConfComment, ConfEntry, ConfKey, ConfSection, CorosyncConf } from './cluster/corosync-conf.ts'
 export type { QuorumOptions } from './cluster/corosync-files.ts'
 export type { Daemon } from './cluster/daemon.ts'
 export type { Impairment } from './cluster/impairment.ts'

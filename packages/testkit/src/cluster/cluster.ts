@@ -1,8 +1,8 @@
 import type { ChildProcess } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { writeFileSync } from 'node:fs'
-import { type CorosyncConf, formatCorosyncConf } from '@quorate/cmap-config'
 import { clusterUnavailable } from './availability.ts'
+import { type CorosyncConf, formatCorosyncConf } from './corosync-conf.ts'
 import {
   addressOf,
   authkeyFile,

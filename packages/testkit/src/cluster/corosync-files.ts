@@ -1,6 +1,6 @@
 // The files of a daemon, and the options from which they are made. The paths are Corosync's defaults.
 
-import { CorosyncConf } from '@quorate/cmap-config'
+import { CorosyncConf } from './corosync-conf.ts'
 
 /** Directories that each node has for itself. They are empty at first. */
 export const privateDirectories: readonly string[] = [

@@ -3,8 +3,8 @@
 
 import type { ChildProcess, ChildProcessWithoutNullStreams, StdioOptions } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
-import { type CorosyncConf, formatCorosyncConf, parseCorosyncConf } from '@quorate/cmap-config'
 import type { WaitOptions } from './cluster.ts'
+import { type CorosyncConf, formatCorosyncConf, parseCorosyncConf } from './corosync-conf.ts'
 import { addressOf, confFile, hostnameOf, logFile } from './corosync-files.ts'
 import { Daemon } from './daemon.ts'
 import type { Namespace, ProcessOptions } from './namespace.ts'
