@@ -1,6 +1,0 @@
-// A child process with three nodes. It sends the URL of node 1 to its parent, and exits with it.
-
-import { openNodes } from '../program.test-support.ts'
-
-process.once('disconnect', () => process.exit())
-process.send?.((await openNodes()).url(1))

@@ -1,0 +1,364 @@
+// The alert rules of the Debian package, fed with the metrics of three nodes in this process.
+
+import { readFileSync } from 'node:fs'
+import { JobClient } from '@quorate/client'
+import type { ReplicaStatus } from '@quorate/core'
+import { DevGroup } from '@quorate/server'
+import {
+  type Phase,
+  playPhases,
+  promtoolProblem,
+  readScrapes,
+  rulesPath,
+  runPromtool,
+  type Scrapes,
+} from '@quorate/test-support/alerts'
+import { createNodeMaps } from '@quorate/test-support/node-maps'
+import { waitUntil } from '@quorate/test-support/wait-until'
+import { suite } from 'uvu'
+import { equal, ok } from 'uvu/assert'
+import { parse } from 'yaml'
+import {
+  finish,
+  type Nodes,
+  openNodes,
+  timeouts,
+  token,
+  urlsOf,
+} from '../../services/quorate/src/program.test-support.ts'
+import { service } from '../../services/quorate/src/serve.ts'
+
+interface Rule {
+  readonly alert: string
+  readonly expr: string
+  readonly labels: { readonly severity: string }
+  readonly annotations: object
+}
+
+const rules: readonly Rule[] = parse(readFileSync(rulesPath, 'utf8')).groups.flatMap(
+  (group: { rules: Rule[] }) => group.rules,
+)
+
+const tests = suite('alert rules')
+if (promtoolProblem !== undefined) console.log(`"alert rules" is skipped. ${promtoolProblem}`)
+const test = promtoolProblem === undefined ? tests : tests.skip
+
+/** All answers of /metrics that the nodes have given in these tests, unchanged. */
+const responses: string[] = []
+const fired = new Set<string>()
+
+/** Waits until the nodes that run show exactly these problems, each as its sorted codes. Returns their metrics. */
+async function scrape(nodes: Nodes, expected: readonly (string | null)[]): Promise<Scrapes> {
+  let scrapes: Scrapes = []
+  const listCodes = (text: string | null) =>
+    text &&
+    [...text.matchAll(/^quorate_problems\{code="(.*?)"/gm)]
+      .map(([, code]) => code)
+      .sort()
+      .join(' ')
+  const read = async (codes: string | null, at: number): Promise<string | null> =>
+    codes === null ? null : (await nodes.node(at + 1).app.inject('/metrics')).body
+  await waitUntil(async () => {
+    scrapes = await Promise.all(expected.map(read))
+    return `${scrapes.map(listCodes)}` === `${expected}`
+  })
+  equal(scrapes.map(listCodes), expected)
+  responses.push(...scrapes.filter((text) => text !== null))
+  return scrapes
+}
+
+const scrapeAll = (nodes: Nodes, codes = ''): Promise<Scrapes> => scrape(nodes, [codes, codes, codes])
+
+const hold = (scrapes: Scrapes, minutes = 30): Phase => ({ scrapes, minutes })
+
+async function expectAlerts(phases: readonly Phase[], expected: readonly string[]): Promise<void> {
+  equal(await playPhases(phases), expected)
+  for (const name of expected) fired.add(name)
+}
+
+/** Tests an incident after which all nodes show the problems `codes`, or each node those at its place in the list. */
+function testIncident(
+  title: string,
+  cause: (nodes: Nodes, jobs: JobClient) => unknown,
+  codes: string | readonly (string | null)[],
+  alerts: readonly string[],
+): void {
+  test(`${title}: ${alerts.join(', ')}`, async () => {
+    await using nodes = await openNodes()
+    await using jobs = new JobClient({ urls: urlsOf(nodes), token, ...timeouts })
+    const before = await scrapeAll(nodes)
+    await cause(nodes, jobs)
+    const during = await (typeof codes === 'string' ? scrapeAll(nodes, codes) : scrape(nodes, codes))
+    await expectAlerts([hold(before, 5), hold(during)], alerts)
+  })
+}
+
+function limitMemory({ nodes }: Nodes, stateBytesMax: number): void {
+  for (const { replica } of nodes) replica.tune({ limits: { stateBytesMax } })
+}
+
+/** Lets a replica report a state that nodes in one process cannot reach, or cannot stay in. */
+function overrideStatus(nodes: Nodes, nodeid: number, changes: Partial<ReplicaStatus>): void {
+  const { replica } = nodes.node(nodeid)
+  const { status } = replica
+  Object.defineProperty(replica, 'status', { value: { ...status, ...changes } })
+}
+
+/** Returns the metrics with other values for the series that match. */
+const withValue = (scrapes: Scrapes, series: RegExp, value: number): Scrapes =>
+  scrapes.map((text) => text?.replace(new RegExp(`^(${series.source}) \\S+$`, 'gm'), `$1 ${value}`) ?? null)
+
+/** Lets series grow by `step` each minute. */
+const grow = (scrapes: Scrapes, series: RegExp, step: number): Phase[] =>
+  Array.from({ length: 30 }, (_, minute) => hold(withValue(scrapes, series, minute * step), 1))
+
+async function fillStore(nodes: Nodes, share: number): Promise<void> {
+  await finish('kv', 'put', 'large', 'x'.repeat(100_000), '--url', nodes.url(1))
+  const store = nodes.node(1).replica.part('store')
+  const { bytes } = await store.read((state) => state)
+  await store.submit.$settings({ bytesMax: Math.floor(bytes / share) })
+}
+
+testIncident(
+  'a dead host',
+  (nodes) => nodes.crash(3),
+  ['silent', 'silent', null],
+  ['QuorateNodeUnreachable', 'QuorateVoterMissing'],
+)
+
+testIncident(
+  'a partition',
+  ({ network }) => network.partition([[1, 2], [3]]),
+  ['silent', 'silent', 'no-quorum'],
+  ['QuorateNoQuorum', 'QuorateVoterMissing'],
+)
+
+testIncident('a full memory', (nodes) => limitMemory(nodes, 1), 'memory-full', ['QuorateMemoryFull'])
+
+testIncident(
+  'a nearly full memory',
+  (nodes) => limitMemory(nodes, Math.round(nodes.node(1).replica.status.memory.bytes / 0.8)),
+  'memory-nearly-full',
+  ['QuorateMemoryFull'],
+)
+
+testIncident('a full store', (nodes) => fillStore(nodes, 1), 'store-full', ['QuorateStoreFull'])
+
+testIncident('a nearly full store', (nodes) => fillStore(nodes, 0.95), 'store-nearly-full', [
+  'QuorateStoreFull',
+])
+
+testIncident(
+  'a job that keeps failing',
+  (_, jobs) => jobs.put('report', { every: '1s', command: 'exit 1' }),
+  'job-failing',
+  ['QuorateJobFailing'],
+)
+
+testIncident(
+  'a job that no node can run',
+  (_, jobs) => jobs.put('report', { command: 'true', tag: 'gpu' }),
+  'job-unrunnable',
+  ['QuorateJobUnrunnable'],
+)
+
+testIncident(
+  'a job that is overdue',
+  (_, jobs) => jobs.put('report', { command: 'true', overdueAfter: '1m' }),
+  'job-overdue',
+  ['QuorateJobOverdue'],
+)
+
+testIncident(
+  'a run that times out',
+  async (_, jobs) => {
+    await jobs.put('report', { command: 'sleep 1000', timeout: '1s' })
+    await jobs.run('report')
+  },
+  'job-failing',
+  ['QuorateJobFailing', 'QuorateRunsUnfinished'],
+)
+
+test('a setting that is refused: QuorateSettingRejected', async () => {
+  const createMap = createNodeMaps()
+  await using nodes = await DevGroup.open(service, {
+    log: null,
+    optionsOf: (node) => ({ map: createMap(node) }),
+    prefix: 'quorate.',
+  })
+  const before = hold(await scrapeAll(nodes), 5)
+  createMap(2).change({ 'quorate.locks.ttlMsMax': 'soon' })
+  await expectAlerts([before, hold(await scrapeAll(nodes, 'setting-rejected'))], ['QuorateSettingRejected'])
+})
+
+testIncident(
+  'clocks that disagree',
+  (nodes) => overrideStatus(nodes, 2, { hasDisputedClock: true }),
+  'clocks-disagree',
+  ['QuorateWrongClock'],
+)
+
+testIncident('a wrong clock', (nodes) => overrideStatus(nodes, 2, { hasWrongClock: true }), 'wrong-clock', [
+  'QuorateWrongClock',
+])
+
+testIncident(
+  'states that differ',
+  (nodes) => {
+    const problem = { code: 'states-differ', message: '', hint: '', isCritical: true }
+    nodes.node(2).service.addProblems(() => [problem], { scope: 'node' })
+  },
+  'states-differ',
+  ['QuorateStatesDiffer'],
+)
+
+testIncident(
+  'a link that is down',
+  (nodes) => {
+    nodes.node(2).service.addProblems(() => [{ code: 'link-down', message: '', hint: '' }], { scope: 'node' })
+  },
+  'link-down',
+  ['QuorateLinkDown'],
+)
+
+const withoutDisks = { optionsOf: () => ({ storage: undefined }) }
+
+test('two voters that lose their state: QuorateDataMissing, QuorateNoQuorum', async () => {
+  await using nodes = await openNodes(withoutDisks)
+  const before = await scrapeAll(nodes)
+
+  await Promise.all([nodes.crash(2), nodes.crash(3)])
+  await Promise.all([nodes.restart(2), nodes.restart(3)])
+
+  const during = await scrapeAll(nodes, 'lost-data')
+  await expectAlerts([hold(before, 5), hold(during)], ['QuorateDataMissing', 'QuorateNoQuorum'])
+})
+
+test('empty voters that join a forced node: QuorateEntriesMayBeLost', async () => {
+  await using nodes = await openNodes(withoutDisks)
+  const before = await scrapeAll(nodes)
+  const { replica } = nodes.node(1)
+  const { generation } = replica.status
+
+  await Promise.all([nodes.crash(2), nodes.crash(3)])
+  await waitUntil(() => replica.status.obstacle !== null, 'node 1 is alone')
+  replica.force({ missing: [2, 3] })
+  await waitUntil(() => replica.status.generation !== generation, 'the forced round')
+  await Promise.all([nodes.restart(2), nodes.restart(3), replica.ready()])
+
+  await expectAlerts([hold(before, 5), hold(await scrapeAll(nodes))], ['QuorateEntriesMayBeLost'])
+})
+
+testIncident(
+  'a critical problem without a rule of its own',
+  (nodes) => overrideStatus(nodes, 2, { divergences: 1 }),
+  'diverged',
+  ['QuorateCriticalProblem'],
+)
+
+testIncident(
+  "a problem of a user's service",
+  (nodes) => {
+    for (const { service } of nodes.nodes)
+      service.addProblems(() => [{ code: 'sold-out', message: '', hint: '' }])
+  },
+  'sold-out',
+  ['QuorateProblem'],
+)
+
+test('a rolling restart causes no alert, although each node is away for four minutes', async () => {
+  await using nodes = await openNodes()
+  const phases = [hold(await scrapeAll(nodes), 5)]
+  // Prometheus never sees all nodes at once.
+  for (const nodeid of [1, 2, 3]) {
+    await nodes.crash(nodeid)
+    phases.push(
+      hold(
+        await scrape(
+          nodes,
+          [1, 2, 3].map((each) => (each === nodeid ? null : 'silent')),
+        ),
+        4,
+      ),
+    )
+    await nodes.restart(nodeid)
+    await scrapeAll(nodes)
+  }
+  await expectAlerts([...phases, hold(await scrapeAll(nodes))], [])
+})
+
+test('a blank node that joins causes no alert, unless its transfer takes over an hour', async () => {
+  await using nodes = await openNodes(withoutDisks)
+  const before = hold(await scrapeAll(nodes), 5)
+  await nodes.crash(3)
+  await nodes.restart(3)
+  await expectAlerts([before, hold(await scrapeAll(nodes))], [])
+  const catchingUp = { from: 0, to: 1000, bytes: 1, donor: 1 } as ReplicaStatus['catchingUp']
+  overrideStatus(nodes, 3, { primary: false, catchingUp })
+  const fetching = await scrapeAll(nodes, 'catching-up')
+  await expectAlerts([before, hold(fetching, 55)], [])
+  await expectAlerts([before, hold(fetching, 65)], ['QuorateCatchUpSlow'])
+})
+
+test('counters cause alerts when they grow: lost and missed runs, new rings, and slow syncs', async () => {
+  await using nodes = await openNodes()
+  const calm = await scrapeAll(nodes)
+  for (const series of [
+    /quorate_jobs_runs_total\{status="lost"\}/,
+    /quorate_jobs_runs_total\{status="missed"\}/,
+  ])
+    await expectAlerts([hold(calm, 5), hold(withValue(calm, series, 1))], ['QuorateRunsUnfinished'])
+  const rings = /quorate_ring_changes_total/
+  await expectAlerts(grow(calm, rings, 2), ['QuorateRingUnstable'])
+  // All three hosts reboot.
+  await expectAlerts([hold(calm, 15), hold(withValue(calm, rings, 6))], [])
+  await expectAlerts(grow(calm, /quorate_disk_sync_\w+_bucket\{le="([1-9].*|\+Inf)"\}/, 100), [
+    'QuorateDiskSlow',
+  ])
+  await expectAlerts(grow(calm, /quorate_disk_sync_\w+_bucket\{.*\}/, 100), [])
+})
+
+// The following tests judge what the ones above have collected.
+
+test('each rule has fired, and has a severity, a summary, a fix, and a place in docs/deploy.md', () => {
+  equal([...fired].sort(), rules.map(({ alert }) => alert).sort())
+  const page = readFileSync(new URL('../../docs/deploy.md', import.meta.url), 'utf8')
+  for (const { alert, labels, annotations } of rules) {
+    ok(['warning', 'critical'].includes(labels.severity), alert)
+    equal(Object.keys(annotations), ['summary', 'hint'], alert)
+    ok(page.includes(`\`${alert}\``), `docs/deploy.md lacks ${alert}`)
+  }
+})
+
+test('a node has exported each metric and each label value that a rule names', () => {
+  const exported = [...readScrapes(responses).keys()]
+  const isExported = (name: string, label: string): boolean =>
+    exported.some((series) => series.startsWith(`${name}{`) && series.includes(label))
+  const unknown = rules.flatMap(({ expr }) =>
+    [...expr.matchAll(/(quorate_\w+)(?:\{(.*?)\})?/gs)].flatMap(([, name = '', matchers = '']) => {
+      const labels = [...matchers.matchAll(/(\w+)[=!~]+"(.*?)"/g)].flatMap(([, label, values = '']) =>
+        values.split('|').map((value) => `,${label}="${value}"`),
+      )
+      return ['', ...labels].filter((label) => !isExported(name, label)).map((label) => `${name}${label}`)
+    }),
+  )
+  equal(unknown, [])
+})
+
+test("all metrics begin with quorate_, and follow Prometheus' conventions", async () => {
+  await using nodes = await openNodes()
+  await using jobs = new JobClient({ urls: urlsOf(nodes), token, ...timeouts })
+  await jobs.put('shop/report', { command: 'true' })
+  await nodes.node(1).service.barrier()
+  const ofJobs = (await nodes.node(1).app.inject('/metrics/jobs')).body
+  for (const text of [
+    ofJobs,
+    responses.at(-1) as string,
+    responses.find((each) => each.includes('code="silent"')),
+  ]) {
+    equal(await runPromtool(['check', 'metrics'], text), { isOk: true, output: '' })
+    equal(text?.match(/^(?!#|quorate_).+/gm), null)
+  }
+})
+
+tests.run()

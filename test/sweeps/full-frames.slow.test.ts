@@ -1,0 +1,107 @@
+// Sends a full WebSocket frame of each operation in the OpenAPI document. The end of each call counts as a whole turn of
+// work. So one call may end in each turn of the event loop, and one more may pass a long read.
+
+import { mock } from 'node:test'
+import { frameLimits } from '@quorate/client/internal'
+import { Dispatcher, FairScheduler } from '@quorate/server/internal'
+import { type Route, readRoutes, sampleOf } from '@quorate/test-support/openapi'
+import { isOperation, RawSocket } from '@quorate/test-support/raw-socket'
+import { ScarceTurns } from '@quorate/test-support/scarce-turns'
+import { waitUntil } from '@quorate/test-support/wait-until'
+import { test } from 'uvu'
+import { equal, is, ok } from 'uvu/assert'
+import { openNodes, token } from '../../services/quorate/src/program.test-support.ts'
+
+/** The client leaves after this many calls have ended. */
+const awaitedCalls = 16
+
+/**
+ * These calls may end together. Renewals share one command, and only look up their result after it. The administration
+ * awaits the bare replica, for operators who could stop the group anyway.
+ */
+const mayEndTogether = ({ template, role, prefixes }: Route): boolean =>
+  template === '/commands/locks/keepAlive' ||
+  (template.startsWith('/commands/admin/') && role === 'operator' && prefixes === 'unrestricted')
+
+/** Returns a valid input that selects as much as the schema allows. */
+function makeCostliest({ schema, isRead, template }: Route): string {
+  const body = schema.properties?.['body']
+  if (body === undefined) return ''
+  const input = sampleOf(body, '', isRead ? 'large' : 'small') as Record<string, unknown>
+  for (const [field, { minimum, maximum }] of Object.entries(body.properties ?? {})) {
+    if (field === 'limit' || field === 'untilMs') input[field] = maximum
+    if (field === 'fromMs') input[field] = minimum
+  }
+  return JSON.stringify(inputs[template] ?? input)
+}
+
+/** Inputs for the operations that reject the sample of their schema. */
+const inputs: Readonly<Record<string, object>> = {
+  '/commands/jobs/put': { job: 'small', spec: { handler: 'absent' } },
+}
+
+/** Returns the maximum number of calls that have ended in one turn; 0 if none has reached the operation's code. */
+async function sendFullFrame(url: string, route: Route): Promise<number> {
+  using socket = await RawSocket.open(url)
+  using turns = new ScarceTurns(FairScheduler)
+  let started = 0
+  let isWrapped = false
+  const { prepare } = Dispatcher.prototype
+  mock.method(
+    Dispatcher.prototype,
+    'prepare',
+    function (this: Dispatcher, ...given: Parameters<typeof prepare>) {
+      const [{ newest }] = given
+      const name = newest.kind === 'watches' ? 'open' : 'run'
+      const operation = newest as unknown as Record<typeof name, (...given: unknown[]) => unknown>
+      const code = operation[name]
+      if (!isWrapped)
+        mock.method(operation, name, (...given: unknown[]) => {
+          started += 1
+          return (async () => code(...given))().finally(turns.step)
+        })
+      isWrapped = true
+      return prepare.apply(this, given)
+    },
+  )
+  try {
+    socket.sendFrame(frameLimits.messagesMax, route.template, { token, body: makeCostliest(route) })
+    await waitUntil(() => socket.heads.length > awaitedCalls)
+    socket.webSocket.terminate()
+    await socket.closed
+    await waitUntil(() => turns.steps === started)
+    return turns.stepsPerTurnMax
+  } finally {
+    mock.reset()
+  }
+}
+
+test('a full frame of an operation takes turns with the other work of its node', async () => {
+  await using nodes = await openNodes()
+  const url = nodes.url(1)
+  using socket = await RawSocket.open(url)
+  for (const [name, input] of Object.entries({
+    'jobs/put': { job: 'large', spec: { handler: 'absent', cron: '0 2 * * *' } },
+    'jobs/run': { job: 'large' },
+    'store/putAll': {
+      keys: Array.from({ length: 1_000 }, (_, place) => ({ key: `large${place || ''}`, value: 'x' })),
+    },
+    'locks/openSession': { id: 'large', ttlMs: 300_000 },
+    'locks/acquire': { session: 'ann:large', id: 'large', wants: [{ lock: 'large', mode: 'shared' }] },
+  })) {
+    const [status, body] = await socket.call(`/commands/${name}`, { token, body: JSON.stringify(input) })
+    is(status, 200, body)
+  }
+  const routes = (await readRoutes(url)).filter(isOperation)
+  ok(routes.length > 70)
+  // Commands come last, because they change what the reads select.
+  routes.sort((a, b) => Number(b.isRead) - Number(a.isRead))
+  const faults: string[] = []
+  for (const route of routes) {
+    const count = await sendFullFrame(url, route)
+    if (count === 0 || (count > 2 && !mayEndTogether(route))) faults.push(`${route.template}: ${count}`)
+  }
+  equal(faults, [])
+})
+
+test.run()

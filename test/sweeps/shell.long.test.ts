@@ -1,0 +1,295 @@
+// Gives odd texts, odd numbers and nothing at all to every argument and option in the tree of commands of `quorate`.
+
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { Readable } from 'node:stream'
+import type { AnyCommand, Argument, Io, Option } from '@quorate/server/internal/command-line'
+import {
+  Faults,
+  isSenseless,
+  isWellFormed,
+  largeNumbers,
+  oddNumbers,
+  oddTexts,
+} from '@quorate/test-support/sweep'
+import { temporaryFolder } from '@quorate/test-support/temporary-folder'
+import { waitUntil } from '@quorate/test-support/wait-until'
+import { suite } from 'uvu'
+import { equal, is, ok } from 'uvu/assert'
+import { finish, start, token } from '../../services/quorate/src/program.test-support.ts'
+import { createQuorate } from '../../services/quorate/src/program.ts'
+import { Clients, Stage } from './stage.test-support.ts'
+
+const test = suite('sweep of the shell')
+let stage: Stage
+let commands: readonly Leaf[]
+
+interface Leaf {
+  readonly words: readonly string[]
+  readonly command: AnyCommand
+}
+
+const leavesOf = (command: AnyCommand, words: readonly string[] = []): Leaf[] =>
+  command.commands.length === 0
+    ? [{ words, command }]
+    : command.commands.flatMap((each) => leavesOf(each, [...words, each.name()]))
+
+test.before(async () => {
+  stage = await Stage.open()
+  // Some commands write files.
+  process.chdir(temporaryFolder('sweep'))
+  process.env['QUORATE_TOKEN'] = token
+  // Without an authority, `tls client` refuses every name.
+  is((await finish('tls', 'enable', '--url', stage.url)).code, 0)
+  commands = leavesOf(await createQuorate(['serve', 'doctor', 'cluster', 'job'], {} as Io))
+})
+test.after(() => stage.close())
+
+/** An argument, or an option with a value. */
+interface Field extends Leaf {
+  readonly own: Argument | Option
+  readonly title: string
+  /** Words by which a refusal may name the field. */
+  readonly names: readonly string[]
+  readonly kind: 'text' | 'number' | 'seconds' | 'duration' | 'other'
+}
+
+/** The service calls these fields by other names. */
+const otherNames: Readonly<Record<string, string>> = {
+  election: 'lock',
+  prefix: 'lock',
+  'old-node': 'node',
+  'new-node': 'node',
+}
+
+function* fields(): Iterable<Field> {
+  for (const leaf of commands)
+    for (const own of [...leaf.command.registeredArguments, ...leaf.command.options] as Field['own'][]) {
+      if ('flags' in own && !own.required) continue
+      const title = `${leaf.words.join(' ')} ${'flags' in own ? own.flags : `<${own.name()}>`}`
+      const names = [own.name(), otherNames[own.name()] ?? own.name()]
+      yield { ...leaf, own, title, names, kind: kindOf(own, title) }
+    }
+}
+
+function kindOf(own: Field['own'], title: string): Field['kind'] {
+  if (title.endsWith('<duration>') && own.parseArg === undefined) return 'duration'
+  if (own.parseArg === undefined) return /<(file|dir|path|token)>$/.test(title) ? 'other' : 'text'
+  try {
+    const [parsed] = [own.parseArg('1', undefined as never)].flat()
+    return parsed === 1 ? 'number' : parsed === 1_000 ? 'seconds' : 'other'
+  } catch {
+    return 'other'
+  }
+}
+
+/** Further words that an option needs. */
+const companions: Readonly<Record<string, readonly string[]>> = {
+  'lock run --permits <n>': ['--of=999999999'],
+  'lock run --of <m>': ['--permits=1'],
+  'node drain --timeout <duration>': ['3'],
+  'job add --time-zone <zone>': ['--cron=0 2 * * *'],
+}
+
+/** The id of a join token has a form that no name has. */
+const sampleOf = (argument: Argument, name: string): string =>
+  argument.variadic ? 'true' : argument.name() === 'id' ? '0'.repeat(12) : name
+
+/** Returns a command line with `value` in the field, and with `name` in the arguments that must precede or follow it. */
+function argsOf({ words, command, own, title }: Field, value: string, name: string): string[] {
+  const all = command.registeredArguments
+  const place = all.indexOf(own as Argument)
+  const given = all
+    .filter(
+      (each, at) =>
+        each.required || at <= place || (each.name() === 'value' && (place === -1 || words.includes('put'))),
+    )
+    .map((each) => (each === own ? value : (each.argChoices?.[0] ?? sampleOf(each, name))))
+  const options = command.options.flatMap((each) => {
+    if (each === own) return [`${each.long}=${value}`]
+    if (each.mandatory && each.required) return [`${each.long}=${name}`]
+    // This --replace needs an etcd.
+    if (words.join(' ') === 'kv import') return []
+    return each.mandatory || ['--yes', '--prune', '--replace'].includes(`${each.long}`)
+      ? [`${each.long}`]
+      : []
+  })
+  const isList = all[1]?.variadic === true
+  const rest = isList ? [...given.slice(0, 1), '--', ...given.slice(1)] : given
+  return [...words, ...options, ...(companions[title] ?? []), '--', ...rest]
+}
+
+/**
+ * Runs a command. One that waits or watches is interrupted once a route has received the value, or it has printed
+ * something. Returns the message if it has refused its arguments.
+ */
+async function denialOf(args: readonly string[], value: unknown, input = ''): Promise<string | null> {
+  stage.received.length = 0
+  // Backups are streamed from the real standard input.
+  Object.defineProperty(process, 'stdin', { value: Readable.from([Buffer.from(input)]), configurable: true })
+  const running = start(args, { input })
+  let code: number | undefined
+  void running.code.then((result) => {
+    code = result
+  })
+  const watches = args.includes('watch') || args.includes('follow')
+  const isEndless = watches || args.includes('elect')
+  const hasBegun = (): boolean => running.out.length > 0 || (watches && stage.received.includes(value))
+  await waitUntil(() => code !== undefined || (isEndless && hasBegun()))
+  running.interrupt()
+  // 3 and 4 say that something does not exist, or has another revision.
+  if ([0, 3, 4, 130].includes(await running.code)) return null
+  // The last line only names the help, and contains the name of the command.
+  return running.problems.join('\n').replace(/\nSee .*$/, '')
+}
+
+const asksNodes = ({ command }: Leaf): boolean => command.options.some(({ long }) => long === '--url')
+
+test('a text reaches its route exactly, or is refused', async () => {
+  const faults = new Faults()
+  // The operating system cannot pass the others as arguments.
+  const texts = oddTexts.filter((text) => isWellFormed(text) && !text.includes('\0'))
+  for (const [way, url] of stage.ways) {
+    process.env['QUORATE_URL'] = url
+    for (const field of fields()) {
+      // Commands go to no route. round-trips.long.test.ts covers that of `lock run`.
+      if (
+        field.kind !== 'text' ||
+        !asksNodes(field) ||
+        /^(lock run|kv follow --exec) <command>$/.test(field.title)
+      )
+        continue
+      for (const text of texts) {
+        // `config set` sends no value for a setting that does not exist.
+        const name = field.title === 'config set <value>' ? 'locks.ttlMsMax' : stage.newName()
+        const rejection = await denialOf(argsOf(field, text, name), text)
+        const names = field.title === 'config set <value>' ? [name, ...field.names] : field.names
+        faults.judge(`${field.title}, ${way},`, names, text, rejection, stage.received.includes(text))
+      }
+    }
+  }
+  faults.assertNone(1_000)
+})
+
+/** Options of commands that need no node. They get their value from the parser, so the sweep asks only the parser. */
+function parserRefusalOf({ own }: Field, text: string): string | null {
+  try {
+    own.parseArg?.(text, undefined as never)
+    return null
+  } catch {
+    // The message of commander names the option.
+    return own.name()
+  }
+}
+
+test('a number or duration counts exactly, or is refused', async () => {
+  const faults = new Faults()
+  process.env['QUORATE_URL'] = stage.url
+  for (const field of fields()) {
+    const { kind, own, title } = field
+    if (kind === 'text' || kind === 'other') continue
+    for (const number of [...oddNumbers, ...largeNumbers, 99_999_999]) {
+      const text = kind === 'duration' ? `${number}ms` : `${number}`
+      const subject = stage.newName() + (title.startsWith('kv follow') ? '/' : '')
+      // This group refuses every fencing, because of its policy.
+      const rejection =
+        asksNodes(field) && title !== 'fenced --at <time>'
+          ? await denialOf(argsOf(field, text, subject), subject)
+          : parserRefusalOf(field, text)
+      const value = kind === 'seconds' ? number * 1_000 : number
+      // Except in a job, --timeout limits a wait, and 0 does not wait.
+      const isWait = kind === 'seconds' && own.name() === 'timeout'
+      const name = 'flags' in own ? own.flags : own.name()
+      const isSensible = !isSenseless(value, isWait ? 'waitMs' : name, kind !== 'number')
+      const isParsed =
+        kind === 'duration' ||
+        rejection !== null ||
+        [own.parseArg?.(text, undefined as never)].flat()[0] === value
+      faults.judge(title, field.names, text, rejection, isSensible && isParsed)
+    }
+  }
+  faults.assertNone(250)
+})
+
+/** Returns all that a command could destroy. */
+async function readAll({ store, jobs, locks }: Clients, name: string): Promise<string> {
+  const [key, job, lock] = await Promise.all([store.get(name), jobs.get(name), locks.get(name)])
+  return JSON.stringify([key, job?.revision, job?.isPaused, lock.holders.length])
+}
+
+/** Creates a key, a job and a held lock. */
+async function createAll({ store, jobs, locks }: Clients, name: string): Promise<AsyncDisposable> {
+  await store.put(name, 'kept')
+  await jobs.put(name, { command: 'true', description: 'kept' })
+  const session = await locks.openSession({ ttlMs: 60_000 })
+  await session.acquire(name)
+  return session
+}
+
+test('an empty argument or option, as from an unset variable, is refused', async () => {
+  const faults = new Faults()
+  for (const field of fields()) {
+    // An empty prefix selects everything, and only commands that read have one. An empty value is a value.
+    // Completion begins with an empty word.
+    if (['prefix', 'value', 'words'].includes(field.own.name())) continue
+    const rejection = await denialOf(argsOf(field, '', stage.newName()), '')
+    faults.judge(field.title, field.names, '', rejection, false)
+  }
+  faults.assertNone(150)
+})
+
+test('a command whose input is empty, as from a failed program, fails and changes nothing', async () => {
+  const faults = new Faults()
+  await using clients = new Clients(stage.url)
+  // The commands of `cluster` need systemd. test/deploy gives them an empty input.
+  const readers = [...fields()].filter(
+    ({ own, words }) => own.description.includes('standard input') && words[0] !== 'cluster',
+  )
+  for (const field of readers) {
+    const isFile = field.own.name() === 'file'
+    for (const input of isFile ? ['', '\n', '# Generated\n', '---\n', 'null\n', '{}\n', '[]\n'] : ['']) {
+      const name = stage.newName()
+      await using _ = await createAll(clients, name)
+      const before = await readAll(clients, name)
+      const args = argsOf(field, '-', name)
+      const rejection = await denialOf(isFile ? args : args.slice(0, -1), '', input)
+      faults.judge(field.title, ['standard input'], input, rejection, false)
+      if ((await readAll(clients, name)) !== before) faults.add(`${field.title} has made a change for`, input)
+    }
+  }
+  faults.assertNone(15)
+})
+
+test('each command survives a stall of the group and the handshake after it, and says that it waits', async () => {
+  // Longer than the default deadline of the clients.
+  const endMs = performance.now() + 12_000
+  const asked = new Set<string>()
+  const node = createServer(({ url = '' }, response) => {
+    const lateMs = performance.now() - endMs
+    const [status, code] =
+      lateMs < 2_000 ? [503, lateMs < 0 ? 'deadline-exceeded' : 'no-quorum'] : [403, 'forbidden']
+    asked.add(url.split('/')[1] as string)
+    response.writeHead(status, { 'quorate-node': 1, 'content-type': 'application/json' })
+    response.end(JSON.stringify({ error: { code, message: `The node says ${code}` } }))
+  })
+  await once(node.listen(0, '127.0.0.1'), 'listening')
+  const base = `http://127.0.0.1:${(node.address() as AddressInfo).port}`
+  const all = [...fields()].filter(
+    ({ title, words }) => title.endsWith('--url <url>') && words[0] !== 'doctor',
+  )
+  const faulty = await Promise.all(
+    all.map(async (field, at) => {
+      const { code, problems } = start(argsOf(field, `${base}/${at}`, '1'), { input: '1' })
+      await code
+      // Some commands refuse these arguments without a request.
+      return asked.has(`${at}`) && !/Waiting for .*forbidden/s.test(problems.join())
+        ? [`${field.title}: ${problems}`]
+        : []
+    }),
+  ).finally(() => node.close())
+  equal(faulty.flat(), [])
+  ok(asked.size >= 45, `Only ${asked.size} of ${all.length} commands have asked`)
+})
+
+test.run()
