@@ -1,4 +1,4 @@
-// Tests of the CPG transport on three real corosync nodes. daemons/transport-contract.ts has the tests that every
+// Tests of the CPG transport on three real corosync nodes. test/smoke/transport-contract.ts has the tests that every
 // transport must pass.
 
 import { once } from 'node:events'

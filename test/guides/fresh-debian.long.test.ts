@@ -44,7 +44,7 @@ test.before(async () => {
 
 for (const [user, uid] of Object.entries({ root: 0, nobody: 65_534 }))
   test(`${user} runs real daemons and compares the C headers, and no test is skipped`, async () => {
-    const npmTest = ['node', 'scripts/run.mjs', 'test', 'test/daemons/', 'packages/corosync-ffi/']
+    const npmTest = ['node', 'scripts/run.mjs', 'test', 'test/smoke/', 'packages/corosync-ffi/']
     const output = await run('unshare', [
       '--mount',
       'sh',

@@ -22,7 +22,7 @@ export function clusterTest(name: string, obstacle: string | null = null): Test 
 /** The obstacle of suites that need several real users, or devices of the host. A user namespace has neither. */
 export const needsRoot: string | null = process.getuid?.() === 0 ? null : 'It needs root.'
 
-/** True in `npm run test:all`. Otherwise, the suites of test/daemons leave out their slow tests. */
+/** True in `npm run test:all`. Otherwise, the suites of test/smoke leave out their slow tests. */
 export const isThorough: boolean = process.env['QUORATE_TEST_ALL'] === '1'
 
 /** Token timeout for tests that break the ring, so that corosync notices soon. */
