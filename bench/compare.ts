@@ -1,4 +1,4 @@
-// Compares Quorate, as its Debian package runs it, with etcd, ZooKeeper and Restate. docs/performance.md explains the
+// Compares Quorate, as its Debian package runs it, with etcd, ZooKeeper and Restate. docs/guides/performance.md explains the
 // workloads.
 
 import { join } from 'node:path'

@@ -60,7 +60,7 @@ async function openPage(browser: Browser, path: string): Promise<Page> {
 
 browserTest('the diagrams are drawn', async () => {
   await using browser = await launch()
-  const page = await openPage(browser, '/docs/how-it-works.html')
+  const page = await openPage(browser, '/docs/guides/how-it-works.html')
   for (const text of ['PREPARE', 'ACK']) await page.locator('.diagram svg', { hasText: text }).waitFor()
 })
 

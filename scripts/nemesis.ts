@@ -1,5 +1,5 @@
 // `npm run nemesis`: runs replicas on real Corosync daemons under random faults, and checks what clients saw.
-// Design: docs/nemesis.md.
+// Design: docs/internals/nemesis.md.
 
 import { spawnSync } from 'node:child_process'
 import {

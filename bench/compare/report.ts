@@ -1,4 +1,4 @@
-// Writes the results into docs/performance.md and README.md, between two marks, and draws their plot. Each factor is
+// Writes the results into docs/guides/performance.md and README.md, between two marks, and draws their plot. Each factor is
 // relative to etcd, and is above 1 if Quorate is better.
 
 import { readFileSync, writeFileSync } from 'node:fs'
@@ -51,7 +51,7 @@ export async function report(list: readonly Row[], versions: BenchResult['versio
   )
   replace('README.md', formatResults(rows, summary, ['client', 'embedded', 'etcd']))
   replace(
-    'docs/performance.md',
+    'docs/guides/performance.md',
     '![The factors of all tables below, on a logarithmic axis](performance/ratios.svg)',
     ...groups.flatMap(([title, results]) => [
       `### ${title}`,

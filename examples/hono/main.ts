@@ -1,4 +1,4 @@
-// A web application with a lock, a live configuration value and a cron job. docs/application.md explains it.
+// A web application with a lock, a live configuration value and a cron job. docs/guides/application.md explains it.
 // npm run example -- hono --dev
 
 import { setTimeout as sleep } from 'node:timers/promises'

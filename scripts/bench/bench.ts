@@ -56,7 +56,7 @@ export interface Bench {
   /** Names from which `--only` can choose. */
   readonly parts?: readonly string[]
   run(context: BenchContext): Promise<BenchResult>
-  /** Writes the results into docs/performance.md and README.md, for `--report`. */
+  /** Writes the results into docs/guides/performance.md and README.md, for `--report`. */
   report?(rows: readonly JudgedRow[], versions: BenchResult['versions']): Promise<void>
 }
 

@@ -61,7 +61,7 @@ test('every link to a heading leads to an existing heading', () => {
 
 const read = (path: string): string => readFileSync(join(root, path), 'utf8')
 
-for (const page of ['SECURITY.md', 'docs/advice.md']) {
+for (const page of ['SECURITY.md', 'docs/internals/advice.md']) {
   test(`each test that ${page} names exists`, () => {
     const links = [...read(page).matchAll(/\]\((\S+\.ts)(?: "([^"]+)")?\)/g)]
     const broken = links.filter(
@@ -75,8 +75,8 @@ for (const page of ['SECURITY.md', 'docs/advice.md']) {
   })
 }
 
-test('each rule of docs/calls.md that the code cites exists', () => {
-  const rules = read('docs/calls.md')
+test('each rule of docs/internals/calls.md that the code cites exists', () => {
+  const rules = read('docs/internals/calls.md')
   const broken = filesWith('.ts').flatMap(({ path, text }) =>
     (text.match(/\bC\d\.\d+\b/g) ?? [])
       .filter((rule) => !rules.includes(`**${rule} `))
@@ -116,8 +116,8 @@ test("the protocol's first page lists each rule with the page that has it", () =
   equal(listed.sort(), protocolRules.map(({ rule, page }) => `${page} ${rule}`).sort())
 })
 
-test('each seeded fault and each variant of a model that docs/safety.md cites exists', () => {
-  const cited = read('docs/safety.md').match(/(?<=`)(?:[a-z]+(?:-[a-z]+)+|WITHOUT_\w+)(?=`)/g) ?? []
+test('each seeded fault and each variant of a model that docs/internals/safety.md cites exists', () => {
+  const cited = read('docs/internals/safety.md').match(/(?<=`)(?:[a-z]+(?:-[a-z]+)+|WITHOUT_\w+)(?=`)/g) ?? []
   const variants = filesWith('.pml').flatMap(({ text }) => text.match(/WITHOUT_\w+/g) ?? [])
   const known = new Set<string>([...seededFaultNames, ...variants])
   ok(cited.length > 0)

@@ -27,7 +27,7 @@ export async function describeSettings(url: string): Promise<string> {
   return `# Settings
 
 \`quorate config set NAME VALUE\` changes a setting while the service runs. In Corosync's map, its key is \`quorate.NAME\`.
-[Configuration](../configuration.md) says how changes spread. Names with \`Ms\` are milliseconds.
+[Configuration](../guides/configuration.md) says how changes spread. Names with \`Ms\` are milliseconds.
 Durations and sizes also accept units, such as \`10m\` and \`2GiB\`. Few operators need the
 [advanced settings](#advanced-settings-of-the-group).
 
@@ -64,7 +64,7 @@ export async function describeMetrics(
     /^`quorate_(locks|store|jobs)_/.exec(name)?.[1] ?? 'all services'
   return `# Metrics
 
-Each node serves \`GET /metrics\` in the format of Prometheus. [Deploying Quorate](../deploy.md#alerts) has the rules for
+Each node serves \`GET /metrics\` in the format of Prometheus. [Deploying Quorate](../operations/deploy.md#alerts) has the rules for
 alerts.
 
 ## /metrics

@@ -14,7 +14,7 @@ import {
 } from 'typescript/unstable/sync'
 import { wrapType } from './wrap-type.ts'
 
-/** Returns whether docs/compatibility.md promises an entry point, such as `@quorate/core/ports`. */
+/** Returns whether docs/operations/compatibility.md promises an entry point, such as `@quorate/core/ports`. */
 export const isPublic = (entryPoint: string): boolean =>
   !/\/internal\b|^@quorate\/(corosync-ffi|page|privileged)\b|^quorate\b/.test(entryPoint)
 

@@ -1,5 +1,5 @@
 // Changes that corosync reports to a group when processes, nodes and networks fail or return. Each test shows one fact.
-// docs/corosync.md explains `confchg` and its reasons.
+// docs/internals/corosync.md explains `confchg` and its reasons.
 //
 // If a node dies while a ring forms, some versions of Corosync still list its processes as members (ghosts). No test
 // here can hit that moment, but view-merger.test.ts of core simulates ghosts.

@@ -1,4 +1,4 @@
-// Runs the commands of docs/deploy.md and docs/cluster.md, exactly as written, on hosts with Debian 12, its systemd, and
+// Runs the commands of docs/operations/deploy.md and docs/operations/cluster.md, exactly as written, on hosts with Debian 12, its systemd, and
 // the Debian package. Then it causes the problems that the pages describe. The suites share their hosts, so their order
 // matters. Those from maintenance.ts on can also run alone:
 //

@@ -141,7 +141,7 @@ for (const program of ['etcdctl', 'oldEtcdctl'] as const)
     const more = { PATH, HOME: home, ETCDCTL_ENDPOINTS: undefined, ETCDCTL_USER: undefined }
     const runExample = (page: string) => run('sh', ['-ec', `cd; ${readExample(page)}`], '', more)
     is(await runExample('services/store/etcd.md'), 'OK')
-    match(await runExample('docs/move-from-etcd.md'), /^Snapshot saved/)
+    match(await runExample('docs/operations/move-from-etcd.md'), /^Snapshot saved/)
     const status = await run(peers.etcdutl, ['snapshot', 'status', '-w', 'json', join(home, 'store.db')])
     is(JSON.parse(status).revision, group.node(1).replica.part('store').state.revision)
   })

@@ -1,4 +1,4 @@
-// Follows docs/tutorial.md word for word: saves its files, runs its commands, and compares what they print. Its hosts
+// Follows docs/guides/tutorial.md word for word: saves its files, runs its commands, and compares what they print. Its hosts
 // have Debian 12, systemd and Quorate's package. They then meet the ordinary mistakes and failures of `install`.
 //
 // A block of commands runs on the reader's computer, unless `node=…` names hosts. `keeps-running` marks a server. A
@@ -17,7 +17,9 @@ import { root } from '../support/workspace.ts'
 
 const test = hostSuite('the tutorial')
 
-const [untilUpgrade = '', upgrade = ''] = readFileSync(join(root, 'docs/tutorial.md'), 'utf8').split('## 9. ')
+const [untilUpgrade = '', upgrade = ''] = readFileSync(join(root, 'docs/guides/tutorial.md'), 'utf8').split(
+  '## 9. ',
+)
 const clone = join(temporaryFolder('tutorial'), 'quorate')
 const project = join(clone, '../tickets')
 

@@ -320,13 +320,13 @@ test('counters cause alerts when they grow: lost and missed runs, new rings, and
 
 // The following tests judge what the ones above have collected.
 
-test('each rule has fired, and has a severity, a summary, a fix, and a place in docs/deploy.md', () => {
+test('each rule has fired, and has a severity, a summary, a fix, and a place in docs/operations/deploy.md', () => {
   equal([...fired].sort(), rules.map(({ alert }) => alert).sort())
-  const page = readFileSync(new URL('../../docs/deploy.md', import.meta.url), 'utf8')
+  const page = readFileSync(new URL('../../docs/operations/deploy.md', import.meta.url), 'utf8')
   for (const { alert, labels, annotations } of rules) {
     ok(['warning', 'critical'].includes(labels.severity), alert)
     equal(Object.keys(annotations), ['summary', 'hint'], alert)
-    ok(page.includes(`\`${alert}\``), `docs/deploy.md lacks ${alert}`)
+    ok(page.includes(`\`${alert}\``), `docs/operations/deploy.md lacks ${alert}`)
   }
 })
 

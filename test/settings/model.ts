@@ -1,4 +1,4 @@
-// Says which changes of the group's settings the rules of docs/configuration.md allow. It knows what the operators did, and
+// Says which changes of the group's settings the rules of docs/guides/configuration.md allow. It knows what the operators did, and
 // reads from the log what the group did. It does not look at the group's counts.
 
 import { strict as assert } from 'node:assert'

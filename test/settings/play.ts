@@ -1,4 +1,4 @@
-// Plays one seed against the rules of docs/configuration.md. Stormy phases mix changes with faults, and the model checks that
+// Plays one seed against the rules of docs/guides/configuration.md. Stormy phases mix changes with faults, and the model checks that
 // the group does nothing that is forbidden. Calm phases make one change at a time, and check that it has its effect.
 
 import { strict as assert } from 'node:assert'

@@ -1,4 +1,4 @@
-// The random test notices when any one rule of docs/configuration.md is broken.
+// The random test notices when any one rule of docs/guides/configuration.md is broken.
 
 import { pathToFileURL } from 'node:url'
 import { test } from 'uvu'

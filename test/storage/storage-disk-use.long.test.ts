@@ -1,5 +1,5 @@
 // The disk space that a replica uses under constant load, over many snapshots. The limit is computed as
-// docs/storage.md, "Disk use", describes it.
+// docs/operations/storage.md, "Disk use", describes it.
 
 import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
@@ -83,7 +83,7 @@ interface Kept {
   readonly archives?: number
 }
 
-/** Returns the limit from docs/storage.md. The overhead of entries is negligible, because each has several commands. */
+/** Returns the limit from docs/operations/storage.md. The overhead of entries is negligible, because each has several commands. */
 function boundBytes({ retentions = 1, archives = 0 }: Kept): number {
   const sinceSnapshot = Math.max(limits.logBytesMax, snapshotBytes / 4)
   const log = retentions * limits.retainedBytesMax + sinceSnapshot + meanwhileBytes

@@ -13,9 +13,11 @@ import { root } from './workspace.ts'
 export const hasNginx = spawnSync('nginx', ['-v']).error === undefined
 if (!hasNginx) console.error('Tests with nginx are skipped. Install it: apt-get install nginx-light.')
 
-/** The lines of docs/websocket.md that let nginx pass upgrades on. */
+/** The lines of docs/internals/websocket.md that let nginx pass upgrades on. */
 export const upgradeDirectives: string = (
-  readFileSync(join(root, 'docs/websocket.md'), 'utf8').match(/proxy_(http_version|set_header) .*/g) ?? []
+  readFileSync(join(root, 'docs/internals/websocket.md'), 'utf8').match(
+    /proxy_(http_version|set_header) .*/g,
+  ) ?? []
 ).join(' ')
 
 /** Writes a configuration with these directives for HTTP. Returns the arguments with which nginx stays within `folder`. */

@@ -1,4 +1,4 @@
-// A client of docs/websocket.md that shares no code with `@quorate/client`. It neither retries nor falls back to HTTP.
+// A client of docs/internals/websocket.md that shares no code with `@quorate/client`. It neither retries nor falls back to HTTP.
 
 import { once } from 'node:events'
 import { PassThrough } from 'node:stream'

@@ -1,5 +1,5 @@
 // Makes Corosync lose a message on only one of two nodes that stay together. A *gap* is a message that a node skips when
-// its ring breaks (docs/corosync.md).
+// its ring breaks (docs/internals/corosync.md).
 //
 // The token travels from node 1 to 2 to 3. A node normally frees a message after two tokens in a row have said that
 // everybody has it, but `message_handler_orf_token` also counts a retransmitted token. Node 2 therefore frees a message

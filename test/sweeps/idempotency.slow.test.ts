@@ -131,7 +131,7 @@ test('with one key, a command of admin other than revoke has the same answer at 
     const first = await send(stage.nodes.url(1), route, parts)
     ok(first.status < 300, `${name}: ${JSON.stringify(first)}`)
     const second = await send(stage.nodes.url(2), route, parts)
-    // The identity is gone, so a copy cannot describe it again (C4.7 of docs/calls.md).
+    // The identity is gone, so a copy cannot describe it again (C4.7 of docs/internals/calls.md).
     if (name === 'revoke') is(second.status, 404)
     else equal(second, first, name)
   }

@@ -178,7 +178,7 @@ export function connect<Service extends TypedService>(
 export const connectAdmin = (nodes: Nodes): AdminClient =>
   connectThrough(nodes, 'admin', { isNumbered: isNumberedInAdmin })
 
-/** C4.7 of docs/calls.md. A setting of one node, which names that node, must change even without a majority. */
+/** C4.7 of docs/internals/calls.md. A setting of one node, which names that node, must change even without a majority. */
 function isNumberedInAdmin(name: string, input: unknown): boolean {
   if (name === 'setSetting' || name === 'unsetSetting')
     return (input as { readonly node?: number } | undefined)?.node === undefined

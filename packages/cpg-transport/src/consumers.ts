@@ -10,7 +10,7 @@ let lastLook: Promise<unknown> = Promise.resolve()
 
 /**
  * Finds processes on this node that leave their CPG messages unread. Corosync queues those messages without a limit,
- * and shows the length of each queue in its statistics (docs/corosync.md, "Configuration: CMAP").
+ * and shows the length of each queue in its statistics (docs/internals/corosync.md, "Configuration: CMAP").
  *
  * If the daemon hangs, `close` can interrupt a read, but not an attempt to connect. So `open` connects to the
  * statistics, and `look` only reads them.

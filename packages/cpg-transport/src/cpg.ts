@@ -2,7 +2,7 @@
 // `Cpg`, joins a named group and multicasts messages, which Corosync delivers to all members, including the sender, in
 // the same order. libcpg reports messages and membership changes through the three callbacks at the end of this file,
 // which copy their arguments out of native memory and call the `CpgHandlers`. membership.ts builds Quorate's transport
-// on this class, and docs/corosync.md lists the places where libcpg behaves unexpectedly.
+// on this class, and docs/internals/corosync.md lists the places where libcpg behaves unexpectedly.
 
 import type { Member } from '@quorate/core'
 import type { GroupChange, LeaveReason, RingId } from '@quorate/core/ports'

@@ -1,4 +1,4 @@
-// `npm run golden`: records the golden files of this version (docs/compatibility.md).
+// `npm run golden`: records the golden files of this version (docs/operations/compatibility.md).
 
 import { execFileSync } from 'node:child_process'
 import { cpSync, existsSync, writeFileSync } from 'node:fs'

@@ -1,5 +1,5 @@
 // Takes the commands of `admin` from the code. A late copy of a confirmed command changes nothing, or else C4.7 of
-// docs/calls.md names the command with its risk.
+// docs/internals/calls.md names the command with its risk.
 // Needs its own process: a real timer of an earlier test must not fire on virtual time.
 
 import { strict as assert } from 'node:assert'
@@ -76,7 +76,7 @@ test('each other command of admin is listed with its risk', () =>
     const { paths } = await cluster.callNode(1, async ({ app }) =>
       (await app.inject('/admin/openapi.json')).json(),
     )
-    const rule = /\*\*C4\.7 .*?\n## /s.exec(readFileSync('docs/calls.md', 'utf8'))?.[0] ?? ''
+    const rule = /\*\*C4\.7 .*?\n## /s.exec(readFileSync('docs/internals/calls.md', 'utf8'))?.[0] ?? ''
     const rows = rule.split('\n').filter((line) => line.startsWith('|'))
     const unlisted = Object.keys(paths)
       .flatMap((path) => /^\/commands\/admin\/(\w+)$/.exec(path)?.[1] ?? [])

@@ -1,4 +1,4 @@
-// A group whose disks or links are slow, but work, serves slowly (C2.7 of docs/calls.md).
+// A group whose disks or links are slow, but work, serves slowly (C2.7 of docs/internals/calls.md).
 
 import { strict as assert } from 'node:assert'
 import { createHash } from 'node:crypto'

@@ -1,5 +1,5 @@
 // Adds a bug to the store of one `quorate serve` process, which loads this module before the CLI. An environment
-// variable names the bug. The nemesis must notice it (docs/nemesis.md).
+// variable names the bug. The nemesis must notice it (docs/internals/nemesis.md).
 
 import { KeyValueStore } from '../src/server/key-value-store.ts'
 import { Watches } from '../src/server/watches.ts'

@@ -1,4 +1,4 @@
-// "On a cluster" of docs/application.md: the Hono example runs in the guide's unit. The hosts lack Quorate's package, and
+// "On a cluster" of docs/guides/application.md: the Hono example runs in the guide's unit. The hosts lack Quorate's package, and
 // their Corosync has its default timeouts.
 
 import { readFileSync } from 'node:fs'

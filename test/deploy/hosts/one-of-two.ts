@@ -1,5 +1,5 @@
 // One of two hosts with pcs and the policy `votequorum` is alone. Each test follows the advice that Quorate prints, or
-// that of docs/pacemaker.md, until both hosts vote again.
+// that of docs/operations/pacemaker.md, until both hosts vote again.
 
 import { is, match, not } from 'uvu/assert'
 import { waitUntil } from '../../support/wait-until.ts'
@@ -26,7 +26,7 @@ async function expectHealth(value: string): Promise<void> {
 
 const moveDataAway = 'mv /var/lib/quorate/storage "$(mktemp -d /var/lib/quorate.old-XXXX)"'
 
-/** Resolves the problem `archived`, as docs/deploy.md describes. */
+/** Resolves the problem `archived`, as docs/operations/deploy.md describes. */
 async function discardArchive(id: number): Promise<void> {
   await untilOutput(id, 'quorate status', /^All nodes are ready.*has archived its data/s)
   await host(id).run(`systemctl stop quorate; ${moveDataAway}; systemctl start quorate`)

@@ -27,9 +27,14 @@ export function hostSuite(name: string): ReturnType<typeof clusterTest> {
   return test
 }
 
-export const deployPage = readPage('deploy.md')
-export const clusterPage = readPage('cluster.md')
-const cases = ['deploy.md', 'cluster.md', 'pacemaker.md', 'application.md'].flatMap(readCases)
+export const deployPage = readPage('operations/deploy.md')
+export const clusterPage = readPage('operations/cluster.md')
+const cases = [
+  'operations/deploy.md',
+  'operations/cluster.md',
+  'operations/pacemaker.md',
+  'guides/application.md',
+].flatMap(readCases)
 const casesRun = new Set<string>()
 
 export const casesNotRun = (): string[] =>

@@ -1,4 +1,4 @@
-// Maintenance of two hosts with pcs and the policy `votequorum` (docs/pacemaker.md). It needs no operator, and
+// Maintenance of two hosts with pcs and the policy `votequorum` (docs/operations/pacemaker.md). It needs no operator, and
 // interrupts nothing on the other host.
 
 import { setTimeout as sleep } from 'node:timers/promises'

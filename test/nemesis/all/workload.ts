@@ -1,5 +1,5 @@
 // The workload for long runs: keys, watches, locks and jobs on one cluster of `quorate serve`, while an operator works
-// on it. Its history is judged and dropped in rounds, so the run can last for hours. See docs/nemesis.md.
+// on it. Its history is judged and dropped in rounds, so the run can last for hours. See docs/internals/nemesis.md.
 
 import { join } from 'node:path'
 import { JobClient, type JobSpec, StoreClient } from '@quorate/client'

@@ -1,5 +1,5 @@
 // The workload of scheduled jobs. Each node has `quorate serve`, and the commands of the jobs append to a record
-// outside of the cluster. In the end, the record and the history must agree with the policies. See docs/nemesis.md.
+// outside of the cluster. In the end, the record and the history must agree with the policies. See docs/internals/nemesis.md.
 
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

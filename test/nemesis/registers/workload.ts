@@ -1,5 +1,5 @@
 // The workload of the framework itself: clients use replicated registers through the replica of their node. See
-// docs/nemesis.md.
+// docs/internals/nemesis.md.
 
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'

@@ -1,5 +1,5 @@
 // The workload of the store. Each node has `quorate serve`. Clients read and change a few keys through etcd's gRPC
-// interface, and watchers follow them from node to node. See docs/nemesis.md.
+// interface, and watchers follow them from node to node. See docs/internals/nemesis.md.
 
 import { join } from 'node:path'
 import {

@@ -1,4 +1,4 @@
-// A host as docs/deploy.md describes it: Debian with its own systemd. It uses the network namespace of a `ClusterNode`.
+// A host as docs/operations/deploy.md describes it: Debian with its own systemd. It uses the network namespace of a `ClusterNode`.
 
 import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'

@@ -1,4 +1,4 @@
-// Runs one replica for the nemesis, which tests replicas under real faults (docs/nemesis.md). The program runs on a
+// Runs one replica for the nemesis, which tests replicas under real faults (docs/internals/nemesis.md). The program runs on a
 // node of the cluster, and its parent process controls it.
 
 import '../../nemesis/clock.ts'

@@ -105,7 +105,7 @@ export class Nodes {
   }
 
   /**
-   * Sends a request until a node's response says what became of it. docs/calls.md has the rules.
+   * Sends a request until a node's response says what became of it. docs/internals/calls.md has the rules.
    *
    * @param next the request, or a function that returns it for each attempt
    * @throws {ServiceError} `unavailable`: no node could respond, or the client was closed. If a node has said why it

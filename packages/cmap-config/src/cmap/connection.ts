@@ -1,4 +1,4 @@
-// libcmap for TypeScript: cmap_overview(3), cmap_keys(7). docs/corosync.md lists where libcmap behaves unexpectedly.
+// libcmap for TypeScript: cmap_overview(3), cmap_keys(7). docs/internals/corosync.md lists where libcmap behaves unexpectedly.
 
 import { type Argument, CorosyncError, checkObject, checkType } from '@quorate/corosync-ffi'
 import {

@@ -1,4 +1,4 @@
-// Behaviour that the `Transport` interface permits, shown on the in-memory network (docs/transport.md, "What is not
+// Behaviour that the `Transport` interface permits, shown on the in-memory network (docs/internals/transport.md, "What is not
 // promised").
 
 import { waitUntil } from '@quorate/test-support/wait-until'

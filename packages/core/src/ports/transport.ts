@@ -1,5 +1,5 @@
 // The transport port: the interface to a totally ordered multicast with membership. It promises only what Corosync's
-// CPG gives (docs/transport.md). An application that relies only on these guarantees works on every implementation.
+// CPG gives (docs/internals/transport.md). An application that relies only on these guarantees works on every implementation.
 
 import type { Departed, Member, RingId } from '../model/identity.ts'
 import type { VoteLock } from './vote-lock.ts'

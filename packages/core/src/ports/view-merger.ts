@@ -2,7 +2,7 @@
 // the membership in three separate streams: CPG's confchg lists the processes in the group, its totem confchg announces
 // a new ring of nodes, and the quorum service says whether a ring is quorate. `ViewMerger` remembers the latest report
 // of each kind, and produces a view whenever the group or the ring changes. The quorum service has its own connection
-// and can be ahead of CPG or behind it, so its reports are matched by ring id. See "Membership" in docs/corosync.md for
+// and can be ahead of CPG or behind it, so its reports are matched by ring id. See "Membership" in docs/internals/corosync.md for
 // Corosync's behaviour, and protocol/round/view.ts for how a replica reacts to a view.
 
 import { compareMembers, sameMember, sameRing } from '../model/identity.ts'

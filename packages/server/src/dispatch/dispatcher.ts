@@ -1,5 +1,5 @@
 // The one path of a call: permission, parse, audit, limits, run, encode. Adapters decode a request, and send what comes
-// back. They decide nothing. docs/calls.md has the rules.
+// back. They decide nothing. docs/internals/calls.md has the rules.
 
 import type { Identity } from '@quorate/client'
 import { plainJson } from '@quorate/client/internal'

@@ -1,4 +1,4 @@
-// Causes random faults in a cluster with a service on each node. Design: docs/nemesis.md.
+// Causes random faults in a cluster with a service on each node. Design: docs/internals/nemesis.md.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type CorosyncCluster, isRingOf } from '../cluster/cluster.ts'

@@ -1,4 +1,4 @@
-// One run of the nemesis: a workload under faults, a calm phase, and the verdict. Design: docs/nemesis.md.
+// One run of the nemesis: a workload under faults, a calm phase, and the verdict. Design: docs/internals/nemesis.md.
 
 import { type ClusterOptions, CorosyncCluster } from '../cluster/cluster.ts'
 import type { BystanderCounts } from './bystanders.ts'

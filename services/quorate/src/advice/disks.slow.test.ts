@@ -1,4 +1,4 @@
-// Follows the advice for damaged and lost data directories, most of which is in docs/storage.md.
+// Follows the advice for damaged and lost data directories, most of which is in docs/operations/storage.md.
 
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

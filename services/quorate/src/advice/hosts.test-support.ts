@@ -1,4 +1,4 @@
-// Replicas with real data directories, and the steps that our advice asks of an operator. docs/advice.md lists the advice.
+// Replicas with real data directories, and the steps that our advice asks of an operator. docs/internals/advice.md lists the advice.
 
 import { randomUUID } from 'node:crypto'
 import { renameSync } from 'node:fs'
@@ -29,7 +29,7 @@ export async function quorate(...args: string[]): Promise<string> {
   return out.join('\n')
 }
 
-/** Chooses a data directory as "Find the newest data" in docs/storage.md says. */
+/** Chooses a data directory as "Find the newest data" in docs/operations/storage.md says. */
 export async function findNewest(directories: readonly string[]): Promise<string> {
   const candidates = []
   for (const directory of directories) {

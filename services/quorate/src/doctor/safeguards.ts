@@ -63,7 +63,7 @@ export async function checkFencing(
   if (cib.end !== 'succeeded')
     return warning(
       `Pacemaker cannot be asked for its alerts: ${readReason(cib)}`,
-      'Without Pacemaker, each failure of a host stops the services until you run "quorate fenced --all NODE". Three voters with the policy majority need no fencing: see docs/pacemaker.md',
+      'Without Pacemaker, each failure of a host stops the services until you run "quorate fenced --all NODE". Three voters with the policy majority need no fencing: see docs/operations/pacemaker.md',
     )
   if (!/<alert [^>]*alert_fenced"/.test(cib.output))
     return warning(

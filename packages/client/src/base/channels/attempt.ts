@@ -1,5 +1,5 @@
 // One attempt to get a response from a node. A call may be slow, but its node must not be silent: while the response takes
-// long, the attempt checks that the node still responds to probes (C2.1 of docs/calls.md).
+// long, the attempt checks that the node still responds to probes (C2.1 of docs/internals/calls.md).
 
 import { allowManyListeners, type TransientMap } from '@quorate/util'
 import type { CurrentCredentials } from '../credentials.ts'
@@ -27,7 +27,7 @@ export interface Flight {
   abort(reason: string): void
 }
 
-/** Says when an attempt gives its node up (section 2 of docs/calls.md). */
+/** Says when an attempt gives its node up (section 2 of docs/internals/calls.md). */
 export type AttemptKind =
   /** It stays while the node responds to probes. */
   | 'call'

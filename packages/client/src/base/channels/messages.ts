@@ -1,4 +1,4 @@
-// The messages on a WebSocket, for both of its ends. docs/websocket.md describes the protocol.
+// The messages on a WebSocket, for both of its ends. docs/internals/websocket.md describes the protocol.
 //
 // A frame has one or more messages. Each is a head in JSON, a line feed, and a body. A node can thus check a call before it
 // parses the input.

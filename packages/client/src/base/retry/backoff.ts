@@ -1,4 +1,4 @@
-// The pauses of calls, streams and live values before they try again (C3.9 of docs/calls.md).
+// The pauses of calls, streams and live values before they try again (C3.9 of docs/internals/calls.md).
 
 /** A pause that doubles after each failure. */
 export interface Backoff {

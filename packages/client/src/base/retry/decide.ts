@@ -1,5 +1,5 @@
 // Decides what a call does after each attempt. This is a pure state machine: it reads no clock, and touches no
-// connection. `Nodes.ask` carries its decisions out. The rules, such as C3.1, are those of docs/calls.md.
+// connection. `Nodes.ask` carries its decisions out. The rules, such as C3.1, are those of docs/internals/calls.md.
 
 import { Interruption, Silence } from '../channels/attempt.ts'
 import type { Node } from '../channels/node.ts'

@@ -137,7 +137,7 @@ export class RetryLoop {
     return all[(all.indexOf(route.node) + 1) % all.length] as Node
   }
 
-  /** C2.2 to C2.4 of docs/calls.md. */
+  /** C2.2 to C2.4 of docs/internals/calls.md. */
   #chooseTimeouts(): Timeouts & Pick<RetryOptions, 'signal'> {
     const nodes = this.#nodes
     const { terms, failures } = this.#state

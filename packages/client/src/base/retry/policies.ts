@@ -1,4 +1,4 @@
-// The ways in which calls differ when an attempt fails. Section 3 of docs/calls.md has them in a table.
+// The ways in which calls differ when an attempt fails. Section 3 of docs/internals/calls.md has them in a table.
 
 import type { AttemptKind } from '../channels/attempt.ts'
 import type { Node } from '../channels/node.ts'

@@ -1,4 +1,4 @@
-// Tells a stalled group from one that is down (C3.7 of docs/calls.md).
+// Tells a stalled group from one that is down (C3.7 of docs/internals/calls.md).
 //
 // When a host dies, Corosync delivers nothing until it has excluded that host, by default for about eight seconds. The
 // other nodes hold their calls meanwhile. Then they run a handshake, during which they reject calls with `no-quorum`, and

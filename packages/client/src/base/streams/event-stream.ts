@@ -50,7 +50,7 @@ const roomRetryMs = 2_000
 const roomMoveMs = 30_000
 
 /**
- * Yields events until the signal fires. Each stream starts with the event `open`. Section 5 of docs/calls.md has the rules.
+ * Yields events until the signal fires. Each stream starts with the event `open`. Section 5 of docs/internals/calls.md has the rules.
  *
  * @param next creates the request for each attempt to open a stream
  * @throws {ServiceError} the service rejects the stream, no node responds at the start, or the client was closed

@@ -167,7 +167,7 @@ function trackKeys(keys: Set<string>, rows: readonly Change[], isWhole: boolean)
 
 /**
  * Yields `null` whenever a stream opens, and then its batches. After a lost connection, continues from the last position
- * (C5.2 and C5.3 of docs/calls.md).
+ * (C5.2 and C5.3 of docs/internals/calls.md).
  *
  * @param request returns the request for each attempt to open a stream
  */

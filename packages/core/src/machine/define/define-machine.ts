@@ -277,7 +277,7 @@ export interface MachineDefinition<
    *
    * The built-in command `$settings` changes them. `shareSettings` of `@quorate/cmap-config` submits it for each change in
    * Corosync's map. Every replica runs the schema, so the rules for reducers apply to it, and a change of it needs a new
-   * version. The values survive the switch without code in `migrate`. See docs/configuration.md.
+   * version. The values survive the switch without code in `migrate`. See docs/guides/configuration.md.
    */
   readonly settings?: Settings & Schema
   /** Returns the state in which a group starts. It must be the same on every node. */

@@ -1,5 +1,5 @@
 // The group counts the changes of each setting, and remembers where the last one came from. A change can name the count
-// that it expects, so that it applies at most once and never undoes a later change (docs/configuration.md, rules 1 and 2).
+// that it expects, so that it applies at most once and never undoes a later change (docs/guides/configuration.md, rules 1 and 2).
 
 import type { MetadataRecords } from './metadata.ts'
 

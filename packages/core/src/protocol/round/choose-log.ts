@@ -4,7 +4,7 @@
 // conflict, because Corosync may deliver different messages on the two sides of a partition. `chooseLog` then counts
 // how many voters could have acked each conflicting entry, and picks the entry that may have been committed, or makes
 // no choice if it cannot tell. Logs are compared by their chains, the running hashes of all entries up to an index.
-// docs/safety.md works through an example, and "Choosing the log" in docs/protocol has the rules.
+// docs/internals/safety.md works through an example, and "Choosing the log" in docs/protocol has the rules.
 
 import { compareBallots, sameBallot } from '../../model/ballot.ts'
 import type { Chain, Index, Participant, Position } from '../../model/entry.ts'

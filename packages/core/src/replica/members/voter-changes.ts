@@ -177,7 +177,7 @@ function checkWish({ add, remove }: Wish, dryRun: boolean): void {
 /** Returns why a change cannot succeed even after all members have caught up; `null` if it can (R5.39). */
 function changeProblem({ voters, view, epoch }: State, { from, to }: VoterChange): string | null {
   if (voters.policy === 'votequorum')
-    return "a group with the policy 'votequorum' keeps its voters, unless it is forced (docs/pacemaker.md)"
+    return "a group with the policy 'votequorum' keeps its voters, unless it is forced (docs/operations/pacemaker.md)"
   if (to.length === 0) return 'no voter would be left. Add another node in the same change'
   const members = view?.members ?? []
   const learners = epoch.participants.filter(({ role }) => role === 'learner')

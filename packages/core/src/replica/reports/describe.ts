@@ -64,7 +64,7 @@ function describeStrangers({ nodeids, data, policy }: Extract<Obstacle, { reason
 
 /** Says how a group gets another policy. */
 export const policyAdvice =
-  "To change the group's policy instead, restore a backup as a new group with that policy (docs/pacemaker.md)"
+  "To change the group's policy instead, restore a backup as a new group with that policy (docs/operations/pacemaker.md)"
 
 const theyAre = (nodeids: readonly number[]): string => (nodeids.length === 1 ? 'it is' : 'they are')
 
@@ -85,7 +85,7 @@ const evidenceTexts: {
   complete: (missing) =>
     `this node has all data, but Corosync has no quorum without ${nodes(missing)}: start ${them(missing)}, or restore the ` +
     `network. Or, once ${theyAre(missing)} certainly off, and unless the group was forced there, run \`pcs quorum unblock\`. ` +
-    'With a qdevice, or without pcs or wait_for_all, see docs/pacemaker.md',
+    'With a qdevice, or without pcs or wait_for_all, see docs/operations/pacemaker.md',
   'awaits-fencing': (_, nodeids, { fenced, fencedHost }) =>
     `${cutOff(nodeids)}. This node has all data: start ${nodes(nodeids)}, or restore the network. Or, once ` +
     `${theyAre(nodeids)} certainly off, let all services continue with ${nodeids.map(fencedHost).join(' and ')}. ` +

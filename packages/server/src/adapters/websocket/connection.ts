@@ -216,7 +216,7 @@ export class WebSocketConnection implements Holder {
       const message = this.#inbox.shift() as string
       // After the close frame, a call could get no response.
       if (webSocket.readyState === webSocket.OPEN && !this.#handle(message))
-        this.#reject('This is not a valid message. See docs/websocket.md')
+        this.#reject('This is not a valid message. See docs/internals/websocket.md')
     }
     if (this.#inbox.length === 0) this.#inboxLength = 0
     this.#admissions.clear()

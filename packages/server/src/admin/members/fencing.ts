@@ -1,4 +1,4 @@
-// The command with which a cluster manager reports a fenced node (R5.22). See docs/pacemaker.md.
+// The command with which a cluster manager reports a fenced node (R5.22). See docs/operations/pacemaker.md.
 
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises'
 import type { FencingOutcome } from '@quorate/client'

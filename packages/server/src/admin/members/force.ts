@@ -62,13 +62,13 @@ export const forceCommand = define.command({
 const describeReturn = (nodeid: number): string =>
   `keep the host of node ${nodeid} off until this node runs and the network between them works. If it gets a quorum ` +
   'without this node, it may continue with its old data, and grant the same locks. Never help it to a quorum, even if ' +
-  'it says that it has all data. To start it earlier, see "After force" in docs/pacemaker.md'
+  'it says that it has all data. To start it earlier, see "After force" in docs/operations/pacemaker.md'
 
 /** The forced generation replaces the old one, whatever that has confirmed meanwhile (R5.31). */
 const describeReplacement = (present: readonly number[], absent: readonly number[]): string =>
   `if the group ever continues on ${nameNodes(absent)} with the old data, empty the data directory of ${nameNodes(present)} ` +
   'before the two sides meet. Otherwise, the forced data replaces everything that was confirmed there. ' +
-  'See "If the lost hosts have continued" in docs/deploy.md'
+  'See "If the lost hosts have continued" in docs/operations/deploy.md'
 
 const onlySocket = (): string =>
   `Only the operator's socket can force a group. Run \`${cliName()} force\` on the host of this node`

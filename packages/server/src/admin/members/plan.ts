@@ -1,4 +1,4 @@
-// Chooses the next automatic change of the voters. docs/cluster.md, "Who votes", has the rules for operators.
+// Chooses the next automatic change of the voters. docs/operations/cluster.md, "Who votes", has the rules for operators.
 
 import { z } from 'zod'
 

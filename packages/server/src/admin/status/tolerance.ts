@@ -6,7 +6,7 @@ import { cliName } from '../../service/cli-name.ts'
 import { type Finding, forceVotersHint, nameNodes } from './operator-messages.ts'
 
 const restoreWith = (policy: VoterSet['policy']): string =>
-  `restore a backup with "--policy ${policy}": see docs/pacemaker.md`
+  `restore a backup with "--policy ${policy}": see docs/operations/pacemaker.md`
 
 /** @param listed the node ids in corosync.conf */
 export function* findToleranceProblems(

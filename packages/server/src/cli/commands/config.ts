@@ -114,7 +114,7 @@ async function changeSetting(
   const changed = await (value === undefined
     ? submit.unsetSetting(target)
     : submit.setSetting({ ...target, value }))
-  // Rule 3 of docs/configuration.md
+  // Rule 3 of docs/guides/configuration.md
   if (source === 'file')
     problem(
       plain(

@@ -1,4 +1,4 @@
-// The command `fenced`: tells the node on this host that another one was switched off. See docs/pacemaker.md.
+// The command `fenced`: tells the node on this host that another one was switched off. See docs/operations/pacemaker.md.
 
 import { type FencingOutcome, ServiceError } from '@quorate/client'
 import { pause } from '@quorate/client/base'
@@ -19,7 +19,7 @@ import { forShell, type Shell, unlessAborted, withClient } from './shell.ts'
 const notes = `
 Only for a group with the policy votequorum. Run it on the surviving host, once the other one was switched
 off or reset, or its service has failed. IF THE SERVICE STILL RUNS THERE, CONFIRMED CHANGES CAN BE LOST.
-An alert agent of Pacemaker can run this command automatically: see docs/pacemaker.md. A service that
+An alert agent of Pacemaker can run this command automatically: see docs/operations/pacemaker.md. A service that
 stops cleanly hands over, and needs no report.
 
 The command fails if the group still cannot commit after the report, and says what to do. With --at, as an

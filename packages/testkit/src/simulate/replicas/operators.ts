@@ -176,7 +176,7 @@ export function openingBounds(setting: Setting, random: Random): ReplicaBounds {
 }
 
 /**
- * Changes some limits and timeouts of one replica while it runs, or restores them (docs/configuration.md, "Local
+ * Changes some limits and timeouts of one replica while it runs, or restores them (docs/guides/configuration.md, "Local
  * settings of a replica"). Some timeouts become far too short.
  */
 export function tune({ setting, census }: Group, replica: Replica | undefined, random: Random): void {

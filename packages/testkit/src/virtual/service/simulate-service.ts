@@ -14,7 +14,7 @@ import { describePlan, type FailedPlan, findGivenPlan } from './plan.ts'
 import { defaultDurationMs, type OpenPlan, Run } from './run.ts'
 import { ServiceCluster, type ServiceClusterOptions } from './service-cluster.ts'
 
-/** Those of `quorate cluster init`, of Corosync's defaults, and of `token: 10000`: see docs/cluster.md. */
+/** Those of `quorate cluster init`, of Corosync's defaults, and of `token: 10000`: see docs/operations/cluster.md. */
 const failureDetectionsMs = [2_500, 2_500, 8_000, 8_000, 23_400]
 
 /**

@@ -204,7 +204,7 @@ function noteVote(status: Status | null, { name, problem }: Shell): void {
     const step =
       status.voters.policy === 'majority'
         ? `run "${name} members remove ${status.node}" on another host`
-        : 'see docs/pacemaker.md'
+        : 'see docs/operations/pacemaker.md'
     problem(
       `Node ${status.node} keeps its vote, so the group survives one failure fewer. If it will not return, ${step}`,
     )

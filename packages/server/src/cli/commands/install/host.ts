@@ -103,7 +103,8 @@ export function checkAccess(service: InstalledService, allowsRoot: boolean): str
   const { name } = service
   const others = 'read and change all groups, and admit other users to Corosync'
   if (isSandboxed(Number(readUnit('corosync')?.['MainPID']))) return `The user ${name} can ${others}`
-  const fix = 'To confine Corosync, see "quorate doctor", or "On an existing cluster" in docs/deploy.md'
+  const fix =
+    'To confine Corosync, see "quorate doctor", or "On an existing cluster" in docs/operations/deploy.md'
   if (allowsRoot) return `The user ${name} can become root, ${others}. ${fix}`
   return fail(
     `Corosync runs without a sandbox on this host, and writes any file for the users that it admits. So the user ${name} could become root. It could also ${others}. ${fix}. To install anyway, add --allow-root-access`,
