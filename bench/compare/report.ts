@@ -52,7 +52,7 @@ export async function report(list: readonly Row[], versions: BenchResult['versio
   replace('README.md', formatResults(rows, summary, ['client', 'embedded', 'etcd']))
   replace(
     'docs/guides/performance.md',
-    '![The factors of all tables below, on a logarithmic axis](performance/ratios.svg)',
+    '![The factors of all tables below, on a logarithmic axis](../performance/ratios.svg)',
     ...groups.flatMap(([title, results]) => [
       `### ${title}`,
       formatResults(rows, Object.keys(results), allSystems),
