@@ -1,22 +1,17 @@
-// `npm test` and `npm run test:all`.
+// `npm test`, `npm run test:long` and `npm run test:all`.
 
 import { createCli, main, UsageError } from '@quorate/server/internal/command-line'
 import { unpackCorosync } from '@quorate/test-support/unpack-corosync'
 import { root } from '@quorate/test-support/workspace'
 import { buildTools, hostTools, installCorosync, installPromtool } from './install-packages.ts'
 import { Checkpoint } from './test/checkpoint.ts'
-import { isCheck, isSlow, needsCorosync, noTests, playsSample, selectTests } from './test/files.ts'
-import { runTests } from './test/run.ts'
+import { isCheck, isSlow, needsCorosync, noTests, playsSample, selectTests, type Tier } from './test/files.ts'
+import { type RunOptions, runTests } from './test/run.ts'
 
 /** Debian packages that the long tests need. A test compares the C headers in `-dev` packages with our prototypes. */
 const forLongTests = [
-  ...buildTools,
-  ...hostTools,
   'chromium',
   'nginx-light',
-  'pacemaker',
-  'pacemaker-cli-utils',
-  'spin',
   'gcc',
   'libcorosync-common-dev',
   'libcpg-dev',
@@ -25,17 +20,92 @@ const forLongTests = [
   'libvotequorum-dev',
 ]
 
-function describeRest(files: readonly string[]): string {
+const forAllTests = [...forLongTests, ...buildTools, ...hostTools, 'pacemaker', 'pacemaker-cli-utils', 'spin']
+
+/** Timeout of one test in `test:long` and `test:all`. It only catches a hang. */
+const longTimeoutMs = 3_600_000
+
+/** `sample` is a plain `npm test`, `rest` is what that leaves out, and `ci` is `npm test` with patterns. */
+type Mode = 'sample' | 'rest' | Tier
+
+interface Flags {
+  readonly rest?: boolean
+  readonly long?: boolean
+  readonly all?: boolean
+}
+
+function chooseMode(patterns: readonly string[], { rest, long, all }: Flags): Mode {
+  if (rest && (long || all || patterns.length > 0)) {
+    throw new UsageError('--rest cannot be combined with --long, --all or patterns.')
+  }
+
+  if (all) return 'all'
+  if (long) return 'long'
+  if (rest) return 'rest'
+  return patterns.length === 0 ? 'sample' : 'ci'
+}
+
+function selectFiles(mode: Mode, patterns: readonly string[]): string[] {
+  if (mode === 'sample') return selectTests({}).filter((file) => !isCheck(file) && !isSlow(file))
+  if (mode === 'rest')
+    return selectTests({}).filter((file) => isCheck(file) || isSlow(file) || playsSample(file))
+  return selectTests({ patterns, tier: mode })
+}
+
+const isLong = (mode: Mode): mode is 'long' | 'all' => mode === 'long' || mode === 'all'
+
+async function installPrerequisites(mode: Mode, files: readonly string[]): Promise<void> {
+  if (isLong(mode)) {
+    const packages = mode === 'all' ? forAllTests : forLongTests
+    if (files.some((path) => path.startsWith('test/'))) installCorosync(...packages)
+    installPromtool()
+  }
+
+  // Offline, the tests that need Corosync report that they are skipped.
+  if (files.some(needsCorosync)) {
+    await unpackCorosync().catch(({ message }: Error) => console.error(message))
+  }
+
+  if (mode === 'rest') {
+    const obstacle = (await import('@quorate/testkit')).clusterUnavailable()
+    if (obstacle !== null) throw new Error(`--rest must not pass without real daemons. ${obstacle}`)
+  }
+}
+
+/** Sets the variables that the processes of the test files inherit. */
+function setEnvironment(mode: Mode): void {
+  process.env['QUORATE_TEST_SAMPLE'] = mode === 'sample' ? '1' : '0'
+
+  // The fast tests download nothing. With this variable, each of their processes would first parse all certificates.
+  if (!isLong(mode)) delete process.env['NODE_EXTRA_CA_CERTS']
+
+  if (mode === 'all') {
+    // Random tests play more seeds.
+    process.env['QUORATE_TEST_ALL'] = '1'
+    // With the default level, compressing the Debian package takes minutes.
+    process.env['DPKG_DEB_COMPRESSOR_LEVEL'] = '0'
+  }
+}
+
+function createRunOptions(mode: Mode, patterns: readonly string[]): RunOptions {
+  if (mode === 'sample') return { areQuick: true, omitted: describeRest() }
+  if (!isLong(mode)) return {}
+  return { timeoutMs: longTimeoutMs, checkpoint: patterns.length === 0 ? openCheckpoint(mode) : null }
+}
+
+function describeRest(): string {
+  const files = selectTests({})
   const [slow, checks, sampled] = [isSlow, isCheck, playsSample].map((is) => files.filter(is).length)
   return `Left to "npm test -- --rest": ${slow} slow files, ${checks} checks, and the remaining cases of ${sampled} sampled files.`
 }
 
-function openCheckpoint(): Checkpoint | null {
-  const checkpoint = Checkpoint.open(root)
-  if (checkpoint === null)
+function openCheckpoint(tier: Tier): Checkpoint | null {
+  const checkpoint = Checkpoint.open(root, tier)
+  if (checkpoint === null) {
     console.log(
       'This run cannot be resumed, because the files differ from the last commit, or there is no git repository.',
     )
+  }
   return checkpoint
 }
 
@@ -51,47 +121,34 @@ const cli = createCli(
     '--rest',
     'what npm test leaves out: the slow files (*.slow.test.ts), the checks of npm run check, and all cases of the sampled files',
   )
-  .option('--all', 'everything, with the long tests (*.long.test.ts), as npm run test:all does')
+  .option('--long', 'all behaviour, with the long tests (*.long.test.ts), as npm run test:long does')
+  .option(
+    '--all',
+    'also booted hosts, packaging, other applications (*.all.test.ts) and more seeds, as npm run test:all does',
+  )
   .option('--list', 'prints the paths of the test files, and runs none')
   .addHelpText(
     'after',
     `
 Tests on real Corosync daemons need no root. If Corosync is missing, its packages are unpacked into node_modules.
-Only --all changes the host: as root on Debian, it installs the packages that the long tests need.
-After a failure or an interruption, --all without patterns continues with the files that have not passed on this commit.
+Only --long and --all change the host: as root on Debian, they install the packages that their tests need.
+After a failure or an interruption, they continue with the files that have not passed on this commit, unless you give patterns.
 The last line is N passed, N failed. The exit code is 1 if a test failed.
-On GitHub Actions, --all also fails if a test was skipped.`,
+On GitHub Actions, --long and --all also fail if a test was skipped.`,
   )
-  .action(async (patterns, { all: long = false, rest = false, list }) => {
-    if (rest && (long || patterns.length > 0))
-      throw new UsageError('--rest takes neither --all nor patterns.')
-    const isSample = !long && !rest && patterns.length === 0
-    const selected = selectTests({ patterns, long })
-    let files = selected
-    if (isSample) files = selected.filter((file) => !isCheck(file) && !isSlow(file))
-    if (rest) files = selected.filter((file) => isCheck(file) || isSlow(file) || playsSample(file))
+  .action(async (patterns, options) => {
+    const mode = chooseMode(patterns, options)
+    const files = selectFiles(mode, patterns)
     if (files.length === 0) throw new UsageError(noTests(patterns))
-    if (list) return console.log(files.join('\n'))
-    if (long && files.some((path) => path.startsWith('test/'))) installCorosync(...forLongTests)
-    if (long) installPromtool()
-    // Offline, the tests that need Corosync report that they are skipped.
-    if (files.some(needsCorosync))
-      await unpackCorosync().catch(({ message }: Error) => console.error(message))
-    const obstacle = rest ? (await import('@quorate/testkit')).clusterUnavailable() : null
-    if (obstacle !== null) throw new Error(`--rest must not pass without real daemons. ${obstacle}`)
-    process.env['QUORATE_TEST_SAMPLE'] = isSample ? '1' : '0'
-    if (long) process.env['QUORATE_TEST_ALL'] = '1' // Random tests play more runs.
-    // The fast tests download nothing. With this variable, each of their processes would first parse all certificates.
-    if (!long) delete process.env['NODE_EXTRA_CA_CERTS']
-    // Several tests build the Debian package. With the default level, each takes minutes.
-    process.env['DPKG_DEB_COMPRESSOR_LEVEL'] = '0'
-    const { failed, skipped } = await runTests(files, {
-      ...(long && { timeoutMs: 3_600_000 }),
-      ...(long && patterns.length === 0 && { checkpoint: openCheckpoint() }),
-      ...(isSample && { areQuick: true, omitted: describeRest(selected) }),
-    })
+    if (options.list) return console.log(files.join('\n'))
+
+    await installPrerequisites(mode, files)
+    setEnvironment(mode)
+    const { failed, skipped } = await runTests(files, createRunOptions(mode, patterns))
+
     // A skip would go unnoticed in a green workflow.
-    if (failed > 0 || (long && skipped > 0 && 'GITHUB_ACTIONS' in process.env)) process.exitCode = 1
+    const forbidsSkips = isLong(mode) && 'GITHUB_ACTIONS' in process.env
+    if (failed > 0 || (forbidsSkips && skipped > 0)) process.exitCode = 1
   })
 
 await main(cli)

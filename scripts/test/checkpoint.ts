@@ -1,8 +1,9 @@
-// Lets `npm run test:all` continue where an interrupted or failed run of the same commit has stopped.
+// Lets `test:long` and `test:all` continue where an interrupted or failed run of the same commit has stopped.
 
 import { spawnSync } from 'node:child_process'
 import { appendFileSync, existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import type { Tier } from './files.ts'
 
 type Verdict = 'passed' | 'failed'
 
@@ -14,7 +15,7 @@ function findCommit(folder: string): string | null {
   return head.status === 0 && changes.status === 0 && changes.stdout === '' ? head.stdout.trim() : null
 }
 
-/** The results of test files on one commit, with one version of Node.js. */
+/** The results of test files on one commit, with one version of Node.js. Each tier has its own, because their seeds differ. */
 export class Checkpoint {
   /** Where the results are stored. Each line has a verdict and the path of a test file. */
   readonly path: string
@@ -24,15 +25,15 @@ export class Checkpoint {
   readonly #commit: string
 
   /** Returns `null` if no commit describes the files in `folder`. */
-  static open(folder: string): Checkpoint | null {
+  static open(folder: string, tier: Tier): Checkpoint | null {
     const commit = findCommit(folder)
-    return commit === null ? null : new Checkpoint(folder, commit)
+    return commit === null ? null : new Checkpoint(folder, commit, tier)
   }
 
-  private constructor(folder: string, commit: string) {
+  private constructor(folder: string, commit: string, tier: Tier) {
     this.#folder = folder
     this.#commit = commit
-    this.path = join(folder, 'node_modules/.cache/test-all', `${commit}-${process.version}`)
+    this.path = join(folder, `node_modules/.cache/test-${tier}`, `${commit}-${process.version}`)
     mkdirSync(dirname(this.path), { recursive: true })
     const text = existsSync(this.path) ? readFileSync(this.path, 'utf8') : ''
     for (const [, verdict, file = ''] of text.matchAll(/^(passed|failed) (.+)$/gm))

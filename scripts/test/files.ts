@@ -1,5 +1,9 @@
-// Finds the test files. `npm test` runs `NAME.test.ts`, `npm test -- --rest` runs `NAME.slow.test.ts`, and only
-// `npm run test:all` runs `NAME.long.test.ts`.
+// Finds the test files. A file's suffix names the first command that runs it:
+//
+//   NAME.test.ts        npm test
+//   NAME.slow.test.ts   npm test -- --rest
+//   NAME.long.test.ts   npm run test:long
+//   NAME.all.test.ts    npm run test:all
 
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { dirname, join, relative, sep } from 'node:path'
@@ -17,26 +21,38 @@ function testsBelow(folder: string): string[] {
   })
 }
 
+/** Each tier includes those before it. `ci` has the files that `.ci/run` runs. */
+const tiers = ['ci', 'long', 'all'] as const
+export type Tier = (typeof tiers)[number]
+
+function tierOf(file: string): Tier {
+  if (file.endsWith('.all.test.ts')) return 'all'
+  if (file.endsWith('.long.test.ts')) return 'long'
+  return 'ci'
+}
+
 export interface Selection {
   /** Selects the files whose path contains one of these. Without patterns, all files are selected. */
   readonly patterns?: readonly string[]
-  /** Whether to include long tests. */
-  readonly long?: boolean
+
+  /** Default: `ci`. */
+  readonly tier?: Tier
 }
 
 /** Returns the paths of test files, relative to the root, in the order in which to start them. */
-export function selectTests({ patterns = [], long = false }: Selection): string[] {
+export function selectTests({ patterns = [], tier = 'ci' }: Selection): string[] {
   return folders
     .flatMap((folder) => testsBelow(join(root, folder)).sort())
-    .filter((path) => long || !path.endsWith('.long.test.ts'))
+    .filter((path) => tiers.indexOf(tierOf(path)) <= tiers.indexOf(tier))
     .filter((path) => patterns.length === 0 || patterns.some((pattern) => path.includes(pattern)))
 }
 
 /** Returns a message for a user whose patterns select no test file. */
 export function noTests(patterns: readonly string[]): string {
-  if (selectTests({ patterns, long: true }).length === 0)
-    return `No test file's path contains ${patterns.join(' or ')}.`
-  return `Only long tests match. Run them with: npm run test:all -- ${patterns.join(' ')}`
+  const matchingTier = tiers.find((tier) => selectTests({ patterns, tier }).length > 0)
+  if (matchingTier === undefined) return `No test file's path contains ${patterns.join(' or ')}.`
+
+  return `Only longer tests match. Run them with: npm run test:${matchingTier} -- ${patterns.join(' ')}`
 }
 
 /** Returns whether a file belongs to `npm run check`: types, lint, documentation and the like. */
@@ -88,7 +104,7 @@ export function formBatches(files: readonly string[]): string[][] {
 
 /** A file that changes or measures its process says so in a comment. Long tests and checks gain nothing by sharing. */
 function needsOwnProcess(file: string): boolean {
-  if (file.endsWith('.long.test.ts') || isCheck(file)) return true
+  if (tierOf(file) !== 'ci' || isCheck(file)) return true
   return [...readTestCode(file).values()].some((text) => /^\/\/ Needs its own process: /m.test(text))
 }
 

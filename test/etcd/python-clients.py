@@ -1,4 +1,4 @@
-"""Uses keys, watches, leases and locks through one of Debian's clients. See python.long.test.ts."""
+"""Uses keys, watches, leases and locks through one of Debian's clients. See python.all.test.ts."""
 
 import sys
 import time

@@ -9,13 +9,13 @@ import { root } from './workspace.ts'
 
 export const rulesPath: string = join(root, 'debian/prometheus/alerts.yml')
 
-/** Path of Prometheus' tool for rules and metrics, which `npm run test:all` installs. */
+/** Path of Prometheus' tool for rules and metrics, which `npm run test:long` installs. */
 export const promtoolPath = '/opt/quorate-peers/promtool'
 
 /** Why tests that need promtool must be skipped; `undefined` if they can run. */
 export const promtoolProblem: string | undefined = existsSync(promtoolPath)
   ? undefined
-  : `It needs ${promtoolPath}, which "npm run test:all" installs as root on Debian.`
+  : `It needs ${promtoolPath}, which "npm run test:long" installs as root on Debian.`
 
 /** One answer of /metrics for each node; `null` for a node that cannot be scraped. */
 export type Scrapes = readonly (string | null)[]

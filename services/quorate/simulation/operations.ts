@@ -5,7 +5,7 @@ import { Dispatcher } from '@quorate/server/internal'
 const needsTls = 'TLS stays outside of the simulation'
 const needsPage = "Only the CLI and the web page use it, through the operator's socket"
 const needsEtcd =
-  'An import makes all history count as compacted. test/etcd/move.long.test.ts plays it with a real etcd'
+  'An import makes all history count as compacted. test/etcd/move.all.test.ts plays it with a real etcd'
 
 const notPlayed: Readonly<Record<string, string>> = {
   '/commands/admin/enableTls': needsTls,

@@ -1,4 +1,4 @@
-// test/deploy/one-file.long.test.ts tries a whole service, and older versions of Node.js.
+// test/deploy/one-file.all.test.ts tries a whole service, and older versions of Node.js.
 
 import { rejects } from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'

@@ -1,4 +1,4 @@
-// test/guides/tutorial.long.test.ts runs `install` on real hosts.
+// test/guides/tutorial.all.test.ts runs `install` on real hosts.
 
 import { execFileSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
