@@ -1,7 +1,5 @@
 // Builds the Debian package of the program `quorate`. The folder debian/ describes it, and Debian's tools build it.
 
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import {
   copyFileSync,
   cpSync,
@@ -11,9 +9,9 @@ import {
   realpathSync,
   writeFileSync,
 } from 'node:fs'
-import { type FileHandle, open } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { programForThisHost } from '@quorate/privileged'
+import { lockFile } from '@quorate/test-support/lock-file'
 import { temporaryFolder } from '@quorate/test-support/temporary-folder'
 import { run, tool } from '@quorate/test-support/tools'
 import { root } from '@quorate/test-support/workspace'
@@ -50,16 +48,10 @@ export async function buildDeb(folder: string): Promise<string> {
 /** Fills a folder with a copy of debian/, the package's Node.js in debian/node, and the program in build/quorate. */
 export async function buildProgram(source: string): Promise<void> {
   await installNode(source)
-  await using _ = await lockPage()
-  await bundle(join(source, 'build/quorate'))
-}
 
-/** Waits for other builds in this clone, which write and read the same page. The lock lasts until the file is closed. */
-async function lockPage(): Promise<FileHandle> {
-  const file = await open(join(root, 'node_modules/.page.lock'), 'a', 0o600)
-  const [code] = await once(spawn('flock', ['0'], { stdio: [file.fd, 'inherit', 'inherit'] }), 'exit')
-  if (code !== 0) throw new Error(`flock has exited with ${code}`)
-  return file
+  // Other builds in this clone write and read the same web page.
+  await using _ = await lockFile(join(root, 'node_modules/.page.lock'))
+  await bundle(join(source, 'build/quorate'))
 }
 
 /** Fills a folder with a copy of debian/, and installs the package's Node.js in debian/node. */

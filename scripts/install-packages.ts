@@ -87,7 +87,7 @@ export function installCorosync(...others: readonly string[]): void {
 /** Packages with the tools that build the Debian package. */
 export const buildTools: readonly string[] = ['build-essential', 'debhelper']
 
-/** Packages with the tools that install and run the hosts of test/deploy/hosts/deploy.all.test.ts. */
+/** Packages with the tools that install and run the hosts of test/deploy/hosts. */
 export const hostTools: readonly string[] = ['mmdebstrap', 'systemd-container']
 
 /**

@@ -1,6 +1,7 @@
 // `npm test`, `npm run test:long` and `npm run test:all`.
 
 import { createCli, main, UsageError } from '@quorate/server/internal/command-line'
+import { temporaryFolder } from '@quorate/test-support/temporary-folder'
 import { unpackCorosync } from '@quorate/test-support/unpack-corosync'
 import { root } from '@quorate/test-support/workspace'
 import { buildTools, hostTools, installCorosync, installPromtool } from './install-packages.ts'
@@ -84,6 +85,8 @@ function setEnvironment(mode: Mode): void {
     process.env['QUORATE_TEST_ALL'] = '1'
     // With the default level, compressing the Debian package takes minutes.
     process.env['DPKG_DEB_COMPRESSOR_LEVEL'] = '0'
+    // The tests on booted hosts share one Debian system and one package.
+    process.env['QUORATE_TEST_BUILDS'] = temporaryFolder('builds')
   }
 }
 

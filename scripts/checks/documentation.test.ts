@@ -2,6 +2,7 @@
 
 import { existsSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
+import { readCases } from '@quorate/test-support/deploy/page-blocks'
 import { temporaryFolder } from '@quorate/test-support/temporary-folder'
 import { run, tool } from '@quorate/test-support/tools'
 import { pathsBelow, root } from '@quorate/test-support/workspace'
@@ -74,6 +75,24 @@ for (const page of ['SECURITY.md', 'docs/internals/advice.md']) {
     )
   })
 }
+
+test('each case in the pages has a test on booted hosts', () => {
+  const tests = pathsBelow('test/deploy/hosts', '.ts').map(read).join('\n')
+  const tested = [...tests.matchAll(/\b(?:caseOf|runCase)\('(.+?)'\)/g)].map(([, name]) => name)
+  const documented = readCases().map((block) => block.case)
+
+  ok(documented.length > 0)
+  equal([...new Set(tested)].sort(), [...new Set(documented)].sort())
+})
+
+test('each page that a message or a comment names exists', () => {
+  const sources = [...filesWith('.ts').map(({ path }) => path), ...pathsBelow('debian', '')]
+  const broken = sources.flatMap((path) => {
+    const named = read(path).match(/\bdocs\/[\w/-]+\.md/g) ?? []
+    return named.filter((page) => !existsSync(join(root, page))).map((page) => `${path} names ${page}`)
+  })
+  equal(broken, [])
+})
 
 test('each rule of docs/internals/calls.md that the code cites exists', () => {
   const rules = read('docs/internals/calls.md')

@@ -3,13 +3,11 @@
 import { readFileSync } from 'node:fs'
 import { CorosyncCluster } from '@quorate/testkit'
 import { equal, is, match, not, ok } from 'uvu/assert'
-import { buildDeb } from '../../scripts/build-deb.ts'
 import { buildTools, hostTools, missingPackages } from '../../scripts/install-packages.ts'
 import { clusterTest, needsRoot } from '../support/cluster-test.ts'
-import { installDebian } from '../support/deploy/debian.ts'
 import { Host, home } from '../support/deploy/host.ts'
+import { sharedDebian, sharedPackage } from '../support/deploy/shared-builds.ts'
 import { buildImpostor, impostorUid, runImpostor } from '../support/impostor.ts'
-import { temporaryFolder } from '../support/temporary-folder.ts'
 import { hangLimitMs, waitUntil } from '../support/wait-until.ts'
 
 const missing = missingPackages([...buildTools, ...hostTools])
@@ -23,8 +21,7 @@ let cluster: CorosyncCluster
 let [a, b, c] = [] as unknown as [Host, Host, Host]
 
 test.before(async () => {
-  const system = temporaryFolder('debian')
-  const [deb] = await Promise.all([buildDeb(temporaryFolder('package')), installDebian(system)])
+  const [deb, system] = await Promise.all([sharedPackage(), sharedDebian()])
   cluster = await CorosyncCluster.start({ nodes: 3, daemons: [] })
   const boot = async (id: number): Promise<Host> => {
     const host = await Host.boot(cluster.node(id), system)

@@ -1,4 +1,4 @@
-// A user's service whose command takes as long as its client says. bursts.ts bundles it.
+// A user's service whose command takes as long as its client says. bursts.all.test.ts bundles it.
 
 import { defineMachine } from '@quorate/core'
 import { defineService, serve } from '@quorate/server'

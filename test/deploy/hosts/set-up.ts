@@ -1,17 +1,14 @@
-// The hosts that all suites of this folder share, and the functions that run the code blocks of a page on them.
+// The hosts that the suites of one test file share, and the functions that run the code blocks of a page on them.
 
-import { readFileSync, writeFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { CorosyncCluster } from '@quorate/testkit'
 import { is, match, ok } from 'uvu/assert'
-import { buildDeb } from '../../../scripts/build-deb.ts'
 import { buildTools, hostTools, missingPackages } from '../../../scripts/install-packages.ts'
 import { clusterTest, needsRoot } from '../../support/cluster-test.ts'
-import { installDebian } from '../../support/deploy/debian.ts'
 import { Host, home } from '../../support/deploy/host.ts'
 import { type Block, readCases, readPage } from '../../support/deploy/page-blocks.ts'
-import { temporaryFolder } from '../../support/temporary-folder.ts'
-import { run } from '../../support/tools.ts'
+import { sharedDebian, sharedNextPackage, sharedPackage } from '../../support/deploy/shared-builds.ts'
 import { waitUntil } from '../../support/wait-until.ts'
 
 const missing = missingPackages([...buildTools, ...hostTools])
@@ -29,37 +26,17 @@ export function hostSuite(name: string): ReturnType<typeof clusterTest> {
 
 export const deployPage = readPage('operations/deploy.md')
 export const clusterPage = readPage('operations/cluster.md')
-const cases = [
-  'operations/deploy.md',
-  'operations/cluster.md',
-  'operations/pacemaker.md',
-  'guides/application.md',
-].flatMap(readCases)
-const casesRun = new Set<string>()
+const cases = readCases()
 
-export const casesNotRun = (): string[] =>
-  cases.flatMap((block) => (casesRun.has(`${block.case}`) ? [] : `${block.case}`))
-
-const system = temporaryFolder('debian')
-let built: Promise<readonly string[]> | undefined
 /** The network of the hosts. */
 export let cluster: CorosyncCluster
 /** Hosts in the order of their nodes: node 1 has the index 0. */
 export const hosts: Host[] = []
 export const host = (id: number): Host => hosts[id - 1] as Host
 
-/** Builds Debian and the packages once. Returns the paths of the packages. */
-function build(): Promise<readonly string[]> {
-  built ??= Promise.all([buildDeb(temporaryFolder('package')), installDebian(system)]).then(async ([deb]) => [
-    deb,
-    await nextVersion(deb),
-  ])
-  return built
-}
-
 /** Switches on a host with a fresh Debian, and copies the packages into the home directory of root. */
 export async function boot(id: number): Promise<void> {
-  const packages = await build()
+  const [system, ...packages] = await Promise.all([sharedDebian(), sharedPackage(), sharedNextPackage()])
   const started = await Host.boot(cluster.node(id), system)
   for (const path of packages) started.write(join(home, basename(path)), readFileSync(path))
   hosts[id - 1] = started
@@ -181,7 +158,6 @@ export async function startJob(
 export function caseOf(name: string): readonly Block[] {
   const found = cases.filter((block) => block.case === name)
   ok(found.length > 0, `The pages have no case ${name}`)
-  casesRun.add(name)
   return found
 }
 
@@ -277,19 +253,6 @@ export const untilSecure = (id: number, credential = '--oauth2-bearer "$(cat app
 
 /** Place of the first block of section 2. */
 export const opening = deployPage.findIndex(({ text }) => text === 'quorate tls enable\n')
-
-/** Returns the path of the same package with the version 0.2.0. */
-async function nextVersion(deb: string): Promise<string> {
-  const folder = temporaryFolder('next')
-  await run('dpkg-deb', ['--raw-extract', deb, folder])
-  for (const file of ['DEBIAN/control', 'usr/lib/quorate/package.json']) {
-    const path = join(folder, file)
-    writeFileSync(path, readFileSync(path, 'utf8').replace('0.1.0', '0.2.0'))
-  }
-  const next = join(temporaryFolder('package'), 'quorate_0.2.0_amd64.deb')
-  await run('dpkg-deb', ['-Znone', '--build', folder, next])
-  return next
-}
 
 /** Runs a command as a job on each host. Returns the exit code of `quorate job run`, and all that it has printed. */
 export async function runJob(command: string, fields: object = {}): Promise<[number | null, string]> {

@@ -12,7 +12,7 @@
 
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { root } from '../workspace.ts'
+import { pathsBelow, root } from '../workspace.ts'
 
 export interface Block {
   readonly text: string
@@ -47,6 +47,9 @@ const readText = (name: string): string => readFileSync(join(root, 'docs', name)
 
 export const readPage = (name: string): readonly Block[] => readBlocks(readText(name))
 
-/** Returns only the blocks that belong to a case. The other blocks of the page need no marks. */
-export const readCases = (name: string): readonly Block[] =>
-  (readText(name).match(/^```[^\n]* case=.*?^```$/gms) ?? []).flatMap(readBlocks)
+/** Returns the blocks of all pages that belong to a case. The other blocks of these pages need no marks. */
+export function readCases(): readonly Block[] {
+  const pages = pathsBelow('docs', '.md').map((path) => readFileSync(join(root, path), 'utf8'))
+  const marked = pages.flatMap((page) => page.match(/^```[^\n]* case=.*?^```$/gms) ?? [])
+  return marked.flatMap(readBlocks)
+}

@@ -1,4 +1,4 @@
-// Advice for two hosts with a qdevice, where the usual ways to a quorum fail. test/deploy/hosts/qdevice.ts follows it.
+// Advice for two hosts with a qdevice, where the usual ways to a quorum fail. test/deploy/hosts/qdevice.all.test.ts follows it.
 
 import type { Obstacle } from '@quorate/core'
 

@@ -1,4 +1,4 @@
-// Plays the statistics of a daemon. test/deploy/hosts/links.ts has the real ones.
+// Plays the statistics of a daemon. test/deploy/hosts/links.all.test.ts has the real ones.
 
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { CorosyncError } from '@quorate/cmap-config'

@@ -7,12 +7,11 @@ import { caseOf, hostSuite } from './set-up.ts'
 
 const test = hostSuite('quorums')
 
-for (const [name, nodes, flags] of [
-  ['two_node', 2, /2Node.*WaitForAll/],
-  ['last_man_standing', 4, /WaitForAll.*LastManStanding/],
+for (const [[block], nodes, flags] of [
+  [caseOf('two_node'), 2, /2Node.*WaitForAll/],
+  [caseOf('last_man_standing'), 4, /WaitForAll.*LastManStanding/],
 ] as const)
-  test(`corosync accepts the quorum settings for ${name}`, async () => {
-    const [block] = caseOf(name)
+  test(`corosync accepts the quorum settings for ${block?.case}`, async () => {
     await using small = await CorosyncCluster.start({ nodes, daemons: [] })
     for (const path of small.nodes.map((node) => node.path('/etc/corosync/corosync.conf')))
       writeFileSync(path, readFileSync(path, 'utf8').replace(/^quorum \{[^}]*\}/m, block?.text ?? ''))

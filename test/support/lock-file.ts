@@ -1,0 +1,13 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { type FileHandle, open } from 'node:fs/promises'
+
+/** Waits for an exclusive lock on a file (flock(1)). The lock lasts until the handle is closed, or the process exits. */
+export async function lockFile(path: string): Promise<FileHandle> {
+  const file = await open(path, 'a', 0o600)
+
+  const [code] = await once(spawn('flock', ['0'], { stdio: [file.fd, 'inherit', 'inherit'] }), 'exit')
+  if (code !== 0) throw new Error(`flock exited with ${code}`)
+
+  return file
+}
