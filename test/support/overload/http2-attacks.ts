@@ -147,9 +147,10 @@ function listFloods(): Readonly<Record<string, Attack>> {
   const [padded, plain] = [new Calls(open, padding), new Calls(put, token)]
   /** A request that creates a watch of the keys from `a` to `b`. */
   const create = message(Buffer.from('0a060a0161120162', 'hex'))
+  // On 20 connections, two batches already exceed a client's quota of watches.
   const manyWatches = (calls: Calls) => [
     calls.open(),
-    ...Array<Buffer>(12).fill(calls.send(times(1_000, () => create))),
+    ...Array<Buffer>(2).fill(calls.send(times(1_000, () => create))),
   ]
   return {
     pings: flood('all', frame('ping', 0, 0, Buffer.alloc(8))),
