@@ -14,7 +14,7 @@ import { programForThisHost } from '@quorate/privileged'
 import { lockFile } from '@quorate/test-support/lock-file'
 import { temporaryFolder } from '@quorate/test-support/temporary-folder'
 import { run, tool } from '@quorate/test-support/tools'
-import { root } from '@quorate/test-support/workspace'
+import { pathsBelow, root } from '@quorate/test-support/workspace'
 import { build } from 'vite'
 import { createManPages } from './docs/man-pages.ts'
 
@@ -38,6 +38,7 @@ export async function buildDeb(folder: string): Promise<string> {
   writeFileSync(join(source, 'build/quorate/privileged.pl'), programForThisHost())
   copyFileSync(join(root, 'services/privileged/src/node-list.pl'), join(source, 'build/quorate/nodelist.pl'))
   await writeManPages(join(source, 'build/man'))
+  copyPages(join(source, 'build/doc'))
   await run('dpkg-buildpackage', ['--build=binary', '--no-sign'], source)
   const name = readdirSync(parent).find((each) => each.endsWith('.deb')) as string
   mkdirSync(folder, { recursive: true })
@@ -104,6 +105,14 @@ const replaceBuiltinImports = (code: string): string =>
       .map((target) => `const ${target} = process.getBuiltinModule(${id});`)
       .join(' '),
   )
+
+/** Copies the documentation with its paths, because messages name pages by path, and the pages link to each other. */
+function copyPages(folder: string): void {
+  const pages = ['docs', 'packages', 'services'].flatMap((parent) => pathsBelow(parent, '.md'))
+  for (const page of ['README.md', 'SECURITY.md', ...pages]) {
+    cpSync(join(root, page), join(folder, page))
+  }
+}
 
 async function writeManPages(folder: string): Promise<void> {
   mkdirSync(folder)

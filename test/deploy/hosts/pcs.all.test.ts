@@ -22,6 +22,15 @@ test('neither installing the package nor a boot starts Corosync', async () => {
   match((await host(1).exec('quorate status')).stderr, /Corosync is stopped/)
 })
 
+test('the package installs each page that its messages name', async () => {
+  const named = await host(1).run(
+    "grep -rhoE 'docs/(operations|core|internals)/[a-z-]+[.]md' /usr/lib/quorate/dist | sort -u",
+  )
+  match(named, 'docs/operations/pacemaker.md')
+
+  await host(1).run(`cd /usr/share/doc/quorate; ls ${named.replaceAll('\n', ' ')}`)
+})
+
 test('`pcs cluster start` also starts the service, whose upgrade and stop leave Corosync and Pacemaker running', async () => {
   await host(1).run('pcs cluster start --all')
   await untilReady()
