@@ -292,23 +292,34 @@ export const queries = {
   }),
 }
 
+type OtherGroup = NonNullable<ServiceNode['otherGroups']>[number]
+
 /** @throws {RequestError} `votes-elsewhere` */
-function checkOtherVotes(groups: NonNullable<ServiceNode['otherGroups']>, nodeid: number): void {
+function checkOtherVotes(groups: readonly OtherGroup[], nodeid: number): void {
   const steps = groups
     .filter(({ voters }) => voters.includes(nodeid))
-    .map(({ group, cli, policy, voters }) => {
-      // An application with `startNode` has no CLI. Without its socket, "quorate" would act on the wrong group.
-      const hasCli = cli !== 'quorate'
-      const first = hasCli ? 'First run' : 'First set $QUORATE_OPERATOR to the socket of that group, and run'
-      const stopOne = hasCli ? `run "${cli} uninstall"` : 'stop the application'
-      const stopAll = hasCli ? `"systemctl stop ${cli}" and "${cli} uninstall"` : stopOne
-      const step =
-        policy === 'majority' && voters.length > 1
-          ? `${first} "${cli} members remove ${nodeid}". If that host is up, also ${stopOne} there, and move its data away`
-          : `That group cannot give up this voter. ${first} "${cli} backup", and then ${stopAll} on all hosts. Restore the backup after the removal`
-      return `Node ${nodeid} votes in the group ${group}. ${step}`
-    })
+    .map((other) => `Node ${nodeid} votes in the group ${other.group}. ${describeVoteRemoval(other, nodeid)}`)
   if (steps.length > 0) throw new RequestError(409, 'votes-elsewhere', [...new Set(steps)].join('. '))
+}
+
+function describeVoteRemoval({ cli, policy, voters }: OtherGroup, nodeid: number): string {
+  // An application with `startNode` has no CLI. Without its socket, "quorate" would act on the wrong group.
+  const hasCli = cli !== 'quorate'
+  const run = hasCli ? 'run' : 'set $QUORATE_OPERATOR to the socket of that group, and run'
+
+  if (policy === 'majority' && voters.length > 1) {
+    const stopOne = hasCli ? `run "${cli} uninstall"` : 'stop the application'
+    return `First ${run} "${cli} members remove ${nodeid}". If that host is up, also ${stopOne} there, and move its data away`
+  }
+
+  const stopAll = hasCli
+    ? `Run "systemctl stop ${cli}" on all hosts and "${cli} uninstall" on node ${nodeid}`
+    : 'Unset the variable, stop the application on all hosts'
+  return (
+    `That group cannot give up this voter, so it needs a restore. First stop its clients, then ${run} "${cli} backup FILE". ` +
+    `${stopAll}, and repeat this command. Then move the group's data away on all hosts, ` +
+    'restore FILE on one of them, and start the group again: see "Restore a backup" in docs/deploy.md'
+  )
 }
 
 /** Drains a node if it is present. Returns the runs that it has not finished. */
