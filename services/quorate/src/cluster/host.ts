@@ -10,7 +10,14 @@ import { join } from 'node:path'
 import { findDaemon } from '@quorate/corosync-ffi'
 import { CliError, plain, UsageError } from '@quorate/server/internal/command-line'
 import { execute, readIfExists, replaceFile } from '@quorate/server/internal/commands'
-import { findClusterId, formatClusterName, hostPaths, nodeNamePattern, sandboxCommand } from './conf.ts'
+import {
+  findClusterId,
+  formatClusterName,
+  type HostPaths,
+  hostPaths,
+  nodeNamePattern,
+  sandboxCommand,
+} from './conf.ts'
 import {
   type Invitation,
   type JoinToken,
@@ -38,8 +45,8 @@ export async function checkHost(): Promise<void> {
 export const readOwnClusterId = (): string | null => findClusterId(`${readIfExists(hostPaths.conf)}`)
 
 /** A dedicated disk has `lost+found` from the start. */
-export const hasData = (): boolean =>
-  existsSync(hostPaths.storage) && readdirSync(hostPaths.storage).some((name) => name !== 'lost+found')
+export const hasData = (storage: string = hostPaths.storage): boolean =>
+  existsSync(storage) && readdirSync(storage).some((name) => name !== 'lost+found')
 
 /** Returns whether a configuration file exists, and differs from that of its Debian package. */
 async function isEdited(path: string, debianPackage: string): Promise<boolean> {
@@ -69,8 +76,7 @@ export async function adoptJobUsers(offered: string, say: (line: string) => void
 }
 
 /** @throws {CliError} somebody has configured Corosync, or the service has data */
-export async function checkUnused(): Promise<void> {
-  const { conf, key, storage } = hostPaths
+export async function checkUnused({ conf, key, storage }: HostPaths = hostPaths): Promise<void> {
   if (await isEdited(conf, 'corosync'))
     throw new CliError(
       1,
@@ -78,10 +84,10 @@ export async function checkUnused(): Promise<void> {
         'cluster, Quorate already runs on it: see "quorate status". Otherwise, move the file away',
     )
   if (existsSync(key)) throw new CliError(1, `${key} is the key of another cluster. Move it away`)
-  if (hasData())
+  if (hasData(storage))
     throw new CliError(
       1,
-      `${storage} contains the data of another group. Stop the service, and move the data away`,
+      `${storage} contains the data of another group. Stop the service, and move everything in this directory away`,
     )
 }
 
