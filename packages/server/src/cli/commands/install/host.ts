@@ -30,6 +30,25 @@ const runsCorosync = (): boolean => readUnit('corosync')?.['ActiveState'] === 'a
 /** Paths of the files that have the mark. */
 const listGenerated = (service: InstalledService): string[] => Object.keys(formatFiles(service, ''))
 
+/** Names that belong in a data directory. */
+const dataNames = /^(storage|lock|lost\+found)$/
+
+/** systemd gives such a folder to the service's user. One of root is fine if a restore or a run by hand has left it. */
+function isForeignFolder(path: string, ownNames: RegExp, serviceUid: number | undefined): boolean {
+  const uid = statSync(path, { throwIfNoEntry: false })?.uid
+  if (uid === undefined || uid === serviceUid) return false
+  return uid !== 0 || readdirSync(path).some((name) => !ownNames.test(name))
+}
+
+/** @throws {CliError} the directory contains data, but may belong to something other than the service */
+export function checkExistingData(path: string, serviceUid: number | undefined): void {
+  if (!existsSync(`${path}/storage`) || !isForeignFolder(path, dataNames, serviceUid)) return
+
+  fail(
+    `${path} has another owner, or other files. If it has the data of this service, keep "storage" and "lock" in it, move any other files away, and run "chown root ${path}". Otherwise, change the option group of serve`,
+  )
+}
+
 /** @throws {CliError} this is not root on a host with systemd, or something else on the host has the service's name */
 export async function checkOwnership(service: InstalledService): Promise<void> {
   const { name, group } = service
@@ -44,21 +63,13 @@ export async function checkOwnership(service: InstalledService): Promise<void> {
   const paths = locateFiles(service)
   const user = await findUser(name)
   const isForeign = (path: string): boolean => readIfExists(path)?.includes(formatMark(name)) === false
-  /** systemd gives such a folder to the service's user. One of root is fine if a restore or a run by hand has left it. */
-  const isForeignFolder = (path: string, ownNames: RegExp): boolean => {
-    const uid = statSync(path, { throwIfNoEntry: false })?.uid
-    if (uid === undefined || uid === user?.uid) return false
-    return uid !== 0 || readdirSync(path).some((each) => !ownNames.test(each))
-  }
-  const isDataForeign = isForeignFolder(paths.data, /^(storage|lock|lost\+found)$/)
-  if (isDataForeign && existsSync(`${paths.data}/storage`))
-    fail(
-      `${paths.data} has another owner, or other files. If it has the data of this service, move these files away, and run "chown root ${paths.data}". Otherwise, change the option group of serve`,
-    )
+  checkExistingData(paths.data, user?.uid)
+  const isDataForeign = isForeignFolder(paths.data, dataNames, user?.uid)
   const runtime = dirname(defaultSocket(group))
   // A folder of the system, such as /run/lock, may be empty. But only ours is private.
   const isRuntimeForeign =
-    isForeignFolder(runtime, /^operator/) || (existsSync(runtime) && statSync(runtime).mode % 64 !== 0)
+    isForeignFolder(runtime, /^operator/, user?.uid) ||
+    (existsSync(runtime) && statSync(runtime).mode % 64 !== 0)
   const taken = [
     ...listGenerated(service).filter(isForeign),
     ...[`/usr/bin/${name}`, `/usr/sbin/${name}`].filter((path) => existsSync(path)),
