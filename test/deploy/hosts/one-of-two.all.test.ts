@@ -110,6 +110,7 @@ test('a host that cannot know says so, and `force --missing` keeps both voters',
     /\n {2}quorate force --missing 2\n/,
   )
   await runCase('force-one-of-two')
+  await untilOutput(1, 'quorate kv get last', /^cancelled/)
   await write(1, 'forced')
   await host(2).run('pcs cluster start')
   await discardArchive(2)
