@@ -1,12 +1,13 @@
 // Follows the advice for damaged and lost data directories, most of which is in docs/operations/storage.md.
 
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { spawnSync } from 'node:child_process'
+import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { backUp } from '@quorate/storage'
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
-import { is } from 'uvu/assert'
-import { findNewest, Hosts } from './hosts.test-support.ts'
+import { is, match } from 'uvu/assert'
+import { findNewest, Hosts, quorate } from './hosts.test-support.ts'
 
 /** Stops a node, and corrupts the row `first` in its log so that the node no longer starts. */
 async function damage(hosts: Hosts, nodeid: number): Promise<void> {
@@ -156,6 +157,56 @@ test('a restore is undone, although the node that stopped last was behind', asyn
   await hosts.start()
 
   await hosts.assertRows(['first', 'second'])
+})
+
+test('the state before a destructive command is found in the log, and restored', async () => {
+  await using hosts = new Hosts()
+  await hosts.start()
+  for (const row of ['first', 'destructive', 'later']) await hosts.add(row)
+  await hosts.stop()
+  const [directory = ''] = hosts.moveAway()
+
+  const log = await quorate('log', directory)
+  const index = Number(/^ *(\d+) .*destructive/m.exec(log)?.[1])
+  const file = hosts.unusedPath()
+  await quorate('backup', file, '--storage', directory, '--to', `${index - 1}`)
+  await hosts.restore(file)
+  await hosts.start()
+
+  await hosts.assertRows(['first'])
+})
+
+/** Starts a restore in another process, which is killed after it wrote the first part of the data. */
+function killDuringRestore(file: string, directory: string): void {
+  const script = `
+    import { restore } from '@quorate/storage'
+    import { openBackup } from '@quorate/storage/internal'
+    const { stored } = await openBackup(process.argv[1])
+    await restore(stored, process.argv[2], {}, { progress: () => process.kill(process.pid, 'SIGKILL') })`
+  const args = [...process.execArgv, '--input-type=module', '--eval', script, file, directory]
+
+  const { signal, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' })
+  is(signal, 'SIGKILL', stderr)
+}
+
+test('a killed restore is repeated after its directory is deleted', async () => {
+  await using hosts = new Hosts()
+  await hosts.start()
+  await hosts.add('first')
+  const file = hosts.unusedPath()
+  await backUp(hosts.replica(1), file)
+  await hosts.stop()
+  hosts.moveAway()
+
+  killDuringRestore(file, hosts.directory(1))
+  is(await hosts.start([1]).catch(({ code }) => code), 'BadOption')
+  match(`${await hosts.restore(file).catch(String)}`, 'is not empty')
+
+  rmSync(hosts.directory(1), { recursive: true })
+  await hosts.restore(file)
+  await hosts.start()
+
+  await hosts.assertRows(['first'])
 })
 
 test.run()

@@ -58,6 +58,31 @@ test('after a restore on two hosts, one of them starts empty and joins the other
   await hosts.assertRows(['a'])
 })
 
+test('empty voters between two groups continue with the group that the operator keeps', async () => {
+  await using hosts = new Hosts([...nodeids, 4, 5], { voters: nodeids })
+  for (const learner of [4, 5]) {
+    await hosts.start(nodeids)
+    await hosts.start([learner], { role: 'learner' })
+    await hosts.add(`with ${learner}`)
+    await hosts.stop()
+    hosts.moveAway(nodeids)
+  }
+
+  await hosts.start([4, 5], { role: 'learner' })
+  await hosts.start(nodeids)
+  await hosts.waitForObstacle(1, 'groups')
+
+  await hosts.stop([5])
+  hosts.moveAway([5])
+  await hosts.start([5], { role: 'learner' })
+
+  // No voter has the data of the remaining group, so the status now advises force.
+  await hosts.waitForObstacle(1, 'bootstrap')
+  hosts.replica(1).force({})
+
+  await hosts.assertRows(['with 4'])
+})
+
 /** Node 1 returns with its old directory after all voters started a new group. */
 async function meetOtherGroup(hosts: Hosts): Promise<void> {
   await hosts.start()

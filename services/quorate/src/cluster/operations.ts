@@ -318,7 +318,7 @@ function describeVoteRemoval({ cli, policy, voters }: OtherGroup, nodeid: number
   return (
     `That group cannot give up this voter, so it needs a restore. First stop its clients, then ${run} "${cli} backup FILE". ` +
     `${stopAll}, and repeat this command. Then move the group's data away on all hosts, ` +
-    'restore FILE on one of them, and start the group again: see "Restore a backup" in docs/deploy.md'
+    'restore FILE on one of them, and start the group again: see "Restore a backup" in docs/operations/deploy.md'
   )
 }
 
