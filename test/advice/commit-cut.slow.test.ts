@@ -7,9 +7,8 @@ import { test } from 'uvu'
 import { match } from 'uvu/assert'
 // biome-ignore lint/style/noRestrictedImports: the package does not export its wire format
 import { decodeMessage, encodeMessage } from '../../packages/core/src/wire/message-bytes.ts'
-// biome-ignore lint/style/noRestrictedImports: the package does not export its test helpers
-import { Hosts } from '../../services/quorate/src/advice/hosts.test-support.ts'
 import { waitUntil } from '../support/wait-until.ts'
+import { Hosts } from './hosts.test-support.ts'
 
 function cutChosenLog(event: TransportEvent): TransportEvent {
   if (event.type !== 'message') return event

@@ -8,7 +8,7 @@ import { openStorage } from '@quorate/storage'
 import { temporaryFolder } from '@quorate/test-support/temporary-folder'
 import { hangLimitMs, waitUntil } from '@quorate/test-support/wait-until'
 import { equal, is } from 'uvu/assert'
-import { finish } from '../program.test-support.ts'
+import { finish } from '../../services/quorate/src/program.test-support.ts'
 
 /** Defines a list of rows. Different functions for `toRow` stand for different builds, or for an impure reducer. */
 export const defineRows = (toRow = (input: string): string => input) =>
