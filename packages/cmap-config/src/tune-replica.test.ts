@@ -1,6 +1,8 @@
-// The replica here is a fake with two limits and one timeout. test/replica-configuration.long.test.ts uses real ones.
+// Most tests here use a fake replica with two limits and one timeout.
 
 import { setTimeout as sleep } from 'node:timers/promises'
+import { defineMachine, MemoryDisk, MemoryNetwork, openReplica } from '@quorate/core'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { ConfigProblem } from './live-config/problems.ts'
@@ -55,6 +57,26 @@ test('limits and timeouts follow the map at the start, when keys change and when
   await change({ 'quorate.counter.limits.open': undefined })
   assert.equal(replica.bounds, { limits: { open: 10, room: 100 }, timeouts: { tickMs: 7 } })
   assert.equal(problems, [])
+})
+
+test('a real replica follows the map', async () => {
+  await using replica = await openReplica({
+    machine: defineMachine({ name: 'counter', version: 1, initial: () => ({}), reducers: {} }),
+    group: 'counter',
+    voters: [1],
+    transport: new MemoryNetwork({ nodes: [1] }).node(1),
+    storage: new MemoryDisk().open(),
+    limits: { batchCommandsMax: 32 },
+  })
+  const key = 'quorate.counter.limits.batchCommandsMax'
+  const map = new MemoryMap({ [key]: 64 })
+
+  await using tuning = await tuneReplica(replica, map)
+  assert.equal(tuning.problems, [])
+  assert.is(replica.bounds.limits.batchCommandsMax, 64)
+
+  map.change({ [key]: undefined })
+  await waitUntil(() => replica.bounds.limits.batchCommandsMax === 32, 'the original limit is restored')
 })
 
 test('keys of other groups are ignored', async () => {
