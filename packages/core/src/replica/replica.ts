@@ -248,8 +248,11 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
     return statusOf(this.#runtime)
   }
 
-  /** The same as `status.primary`, for code that asks at each call. It does not compute the rest of the status. */
-  get isPrimary(): boolean {
+  /**
+   * True while this replica is part of a quorum, so that the group can commit its commands. It equals `status.primary`,
+   * but is cheaper to read because it does not compute the rest of the status.
+   */
+  get hasQuorum(): boolean {
     return this.#runtime.participation.primary
   }
 
@@ -642,7 +645,7 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
    * - the group was forced in several places (`status.conflict`). `logOf` then chooses the side that continues.
    *
    * Call it once, on one replica. The order has taken effect when `status.generation` has changed, and the event
-   * `primary` follows. The event `no-quorum` says what is still missing.
+   * `quorum` follows. The event `no-quorum` says what is still missing.
    * If the membership changes before either event, call `force` again.
    *
    * **Confirmed commands can be lost,** if the chosen log does not contain them. First make sure that the nodes in

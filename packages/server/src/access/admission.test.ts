@@ -13,7 +13,7 @@ test('an insecure node does not take the holder of a token that it has missed fo
   const headers = { authorization: `Bearer ${generateToken()}` }
   is((await app.inject({ url, headers })).statusCode, 503)
   is((await app.inject({ url })).statusCode, 200)
-  const joined = replica.once('primary')
+  const joined = replica.once('quorum')
   group.network.heal()
   await joined
 })

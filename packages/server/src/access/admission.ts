@@ -235,8 +235,8 @@ function identify({ identities }: AdmissionHost, { kind, sha256 }: Presented): I
  * have missed a revocation. It would keep the client's command, and submit it as soon as it has a majority.
  */
 function needsCurrentState(node: AdmissionHost, mayChange: boolean, { kind, sha256 }: Presented): boolean {
-  if (node.identities.find(kind, sha256) === undefined) return node.replica.isPrimary
-  return mayChange && !node.replica.isPrimary
+  if (node.identities.find(kind, sha256) === undefined) return node.replica.hasQuorum
+  return mayChange && !node.replica.hasQuorum
 }
 
 /** Returns whether this replica now has all that the group confirmed before the call. */

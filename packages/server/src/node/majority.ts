@@ -54,15 +54,15 @@ export class Majority {
       () => clearInterval(ticks),
       replica.on('no-quorum', begin),
       replica.on('down', begin),
-      replica.on('primary', this.#regain),
+      replica.on('quorum', this.#regain),
       replica.on('stopped', this.#lose),
     ]
-    if (!replica.isPrimary) begin()
+    if (!replica.hasQuorum) begin()
   }
 
   /** True while this node has a majority. Unlike `check`, this has no grace. */
   get isPresent(): boolean {
-    return !this.#isDeaf && this.#replica.isPrimary
+    return !this.#isDeaf && this.#replica.hasQuorum
   }
 
   /** How long the group has recently needed to commit an entry, or to confirm a read if it is idle, in milliseconds (C2.7). */
@@ -123,7 +123,7 @@ export class Majority {
   #hear(probeMs: number | null): void {
     this.#probeMs = probeMs
     this.#silenceMs = 0
-    if (this.#isDeaf && this.#replica.isPrimary) this.#regain()
+    if (this.#isDeaf && this.#replica.hasQuorum) this.#regain()
   }
 
   readonly #lose = (): void => {

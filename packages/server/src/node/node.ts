@@ -379,7 +379,7 @@ function readVotersMax(map: LocalMap): number {
 /** Returns a function for `ServiceNode.isBlank`. A replica's version is 0 as long as it has applied nothing. */
 function trackBlank(replica: Replica): () => boolean {
   let hasCaughtUp = replica.version !== 0
-  replica.on('primary', () => {
+  replica.on('quorum', () => {
     hasCaughtUp = true
   })
   return () => !hasCaughtUp || replica.version === 0

@@ -28,7 +28,7 @@ export class Services {
   async open(mounts: readonly Mount[]): Promise<void> {
     for (const mount of mounts) this.all.push({ ...mount, instances: await this.#setUp(mount) })
     const follow = (): void => this.#closeOutdated()
-    this.#ends = (['migrated', 'current', 'primary'] as const).map((name) => this.#whole.on(name, follow))
+    this.#ends = (['migrated', 'current', 'quorum'] as const).map((name) => this.#whole.on(name, follow))
     this.#closeOutdated()
   }
 

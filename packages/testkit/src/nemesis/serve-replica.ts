@@ -39,7 +39,7 @@ const transientCodes = new Set([
 ])
 
 const reportedEvents = [
-  'primary',
+  'quorum',
   'no-quorum',
   'catching-up',
   'current',

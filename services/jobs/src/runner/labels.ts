@@ -17,7 +17,7 @@ export function labelSetter(replica: JobsReplica): (labels: readonly string[]) =
   const offer = (): void => {
     const { groupId, ended } = replica.status
     // An application can disconnect after the replica was closed. If the group runs another version, that sets the labels.
-    if (ended !== null || (replica.isPrimary && !replica.hasState)) return
+    if (ended !== null || (replica.hasQuorum && !replica.hasState)) return
     // A node that has no state yet may be about to receive a restored one.
     const isResumed = groupId !== null && replica.hasState && groupId === replica.state.groupId
     replica.setLabels(isResumed ? labels : [])

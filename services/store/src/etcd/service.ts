@@ -102,7 +102,7 @@ function readAtMost(bytes: Uint8Array, steps: number): protobuf.Reader {
 function makeHeaders({ node: { replica, nodeid } }: KeyValueStore): Etcd['header'] {
   const readId = (): number => Number.parseInt(replica.history.id || '1', 36)
   let id = readId()
-  replica.on('primary', () => {
+  replica.on('quorum', () => {
     id = readId()
   })
   return (revision) => ({ cluster_id: id, member_id: nodeid, revision, raft_term: 1 })

@@ -34,7 +34,7 @@ export async function openChanges(
   let owesCurrent = true
   // `current` also tells the client that the majority is back.
   call.defer(
-    call.node.replica.on('primary', () => {
+    call.node.replica.on('quorum', () => {
       owesCurrent = true
       call.wake()
     }),

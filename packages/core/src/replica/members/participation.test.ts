@@ -82,7 +82,7 @@ test('an obstacle is cleared once the replica adopts an epoch, even if the epoch
   assert.is(participation.obstacle, null)
 })
 
-test('after a log was archived, `primary` is not published before the first entry of the next epoch is applied', () => {
+test('after a log was archived, `quorum` is not published before the first entry of the next epoch is applied', () => {
   const { participation, published } = setUp()
   participation.view(view)
   participation.notice(adopted)
@@ -92,28 +92,28 @@ test('after a log was archived, `primary` is not published before the first entr
   participation.notice(adopted)
   assert.is(participation.primary, false)
   participation.applied(11)
-  assert.equal(published, ['warning', 'primary', 'current', '(ready)'])
+  assert.equal(published, ['warning', 'quorum', 'current', '(ready)'])
 })
 
-test('`primary` is published once the first entry of the epoch is applied', () => {
+test('`quorum` is published once the first entry of the epoch is applied', () => {
   const { participation, published, graceEnds } = setUp()
   participation.view(view)
   participation.notice(adopted)
   participation.applied(10)
   assert.equal(published, ['view'])
   participation.applied(11)
-  assert.equal(published, ['view', 'primary', 'current', '(ready)'])
+  assert.equal(published, ['view', 'quorum', 'current', '(ready)'])
   assert.not(graceEnds())
 })
 
-test('`primary` is published at once if a snapshot contained the first entry of the epoch', () => {
+test('`quorum` is published at once if a snapshot contained the first entry of the epoch', () => {
   const { participation, published } = setUp()
   participation.notice(catchingUp)
   participation.applied(12)
   assert.not(participation.primary)
   participation.notice(adopted)
   assert.ok(participation.primary)
-  assert.equal(published, ['catching-up', 'primary', 'transfer', 'current', '(ready)'])
+  assert.equal(published, ['catching-up', 'quorum', 'transfer', 'current', '(ready)'])
 })
 
 test('the event `current` names a snapshot only if the replica received one to catch up', () => {
@@ -182,7 +182,7 @@ test('`current` is not published again if the replica did not have to catch up',
   published.length = 0
   participation.notice({ ...adopted, base: 20 })
   participation.applied(21)
-  assert.equal(published, ['primary', '(ready)'])
+  assert.equal(published, ['quorum', '(ready)'])
 })
 
 /** Opens only one of two voters. `warn` fires the timer of the process warning. */

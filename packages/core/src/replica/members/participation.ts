@@ -158,7 +158,7 @@ export class Participation {
     this.quorumLost = false
     this.obstacle = null
     this.#stopGrace()
-    this.#options.publish('primary', {})
+    this.#options.publish('quorum', {})
     this.#reportTransfer(base)
     if (this.#behind) this.#options.publish('current', { index, snapshot: this.#snapshot })
     this.#behind = false

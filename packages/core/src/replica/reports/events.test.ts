@@ -13,7 +13,7 @@ const test = suite('events')
 type Three = [CounterReplica, CounterReplica, CounterReplica]
 
 const names: readonly ReplicaEventName[] = [
-  'primary',
+  'quorum',
   'no-quorum',
   'leader',
   'catching-up',
@@ -47,15 +47,15 @@ test(
     cluster.network.partition([[1], [2, 3]])
     await replica.once('no-quorum')
     cluster.network.heal()
-    await replica.once('primary')
-    await waitUntil(() => published.at(-1) === 'primary', 'all is published')
+    await replica.once('quorum')
+    await waitUntil(() => published.at(-1) === 'quorum', 'all is published')
     // On a slow host, the first rounds after the heal may fail, so that `no-quorum` is published again.
     const once = published.filter((each, place) =>
       each.startsWith('view')
         ? each !== lastView(published.slice(0, place))
         : each !== 'no-quorum' || published.indexOf(each) === place,
     )
-    assert.equal(once, ['view 1', 'no-quorum', 'view 1,2,3', 'primary'])
+    assert.equal(once, ['view 1', 'no-quorum', 'view 1,2,3', 'quorum'])
   }),
 )
 
@@ -70,7 +70,7 @@ test(
     cluster.network.partition([[1], [2, 3]])
     await replica.once('no-quorum')
     cluster.network.heal()
-    await replica.once('primary')
+    await replica.once('quorum')
     published.push(replica.status)
     assert.equal(JSON.parse(JSON.stringify(published)), published)
     await replica.close()
@@ -85,7 +85,7 @@ test(
     const replica = await cluster.open(1)
     const published = record(replica)
     await replica.once('current')
-    assert.equal(published.slice(-2), ['primary', 'current'])
+    assert.equal(published.slice(-2), ['quorum', 'current'])
   }),
 )
 
@@ -272,11 +272,11 @@ test(
   onOneNode(async (cluster) => {
     const published: unknown[] = []
     const note = (message: unknown) => published.push(message)
-    const primary = channel('quorate:primary')
-    primary.subscribe(note)
+    const quorum = channel('quorate:quorum')
+    quorum.subscribe(note)
     const replica = await cluster.open(1)
     await replica.ready()
-    primary.unsubscribe(note)
+    quorum.unsubscribe(note)
     assert.equal(published, [{ group: 'test', nodeid: 1 }])
   }),
 )

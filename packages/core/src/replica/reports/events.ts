@@ -66,8 +66,8 @@ export interface ReplicaEventMap {
     readonly roundMs: number
     readonly isForced: boolean
   }
-  /** This replica takes part in a primary view, so the group can commit its commands. */
-  readonly primary: object
+  /** This replica is part of a quorum (a primary view), so the group can commit its commands. */
+  readonly quorum: object
   /** Nothing can be committed here. `obstacle` says why; `null` if this replica does not know, or Corosync is down. */
   readonly 'no-quorum': { readonly obstacle: Obstacle | null }
   /** The group has committed other voters (`replica.changeVoters`), or this replica takes part for the first time. */
@@ -135,7 +135,7 @@ export type ReplicaEventName = keyof ReplicaEventMap
 const eventNames = namesOf<ReplicaEventMap>({
   view: true,
   epoch: true,
-  primary: true,
+  quorum: true,
   'no-quorum': true,
   voters: true,
   leader: true,

@@ -117,10 +117,10 @@ test('an order succeeds if it follows an ordinary epoch whose event comes late',
       return () => {}
     },
     force() {
-      events.emit('primary')
+      events.emit('quorum')
       setImmediate(() => {
         replica.status = { ...replica.status, primary: true, generation: 'another' }
-        events.emit('primary')
+        events.emit('quorum')
       })
     },
   }
@@ -176,7 +176,7 @@ test('if the old obstacle is reported again, and a new view then clears it, the 
       // The round takes longer than `forcedRoundMs`, after which `force` checks the obstacle again.
       setTimeout(() => {
         replica.status = { ...replica.status, generation: 'another' }
-        listeners.get('primary')?.({})
+        listeners.get('quorum')?.({})
       }, 2_500)
     },
   }

@@ -244,7 +244,7 @@ async function firstOutcome(
         if (obstacle !== null) resolve(obstacle)
       }
       ends.push(
-        replica.on('primary', () => {
+        replica.on('quorum', () => {
           if (replica.status.generation !== generation) resolve(null)
           else after(forcedRoundMs, () => replica.status.primary && resolve(null))
         }),

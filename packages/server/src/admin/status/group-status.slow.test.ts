@@ -10,7 +10,7 @@ test('a node that joins the majority lists the problems of the group immediately
   await lost
   service.addProblems(() => (service.state.value > 0 ? [{ code: 'used', message: '', hint: '' }] : []))
   await group.node(1).replica.submit.add(1)
-  const joined = replica.once('primary')
+  const joined = replica.once('quorum')
   group.network.heal()
   await joined
   await replica.barrier()

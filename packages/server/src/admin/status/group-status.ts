@@ -119,7 +119,7 @@ export class GroupStatus {
     const send = (): void => this.#reports.send()
     this.#ends = [
       () => clearInterval(timer),
-      this.#replica.on('primary', () => {
+      this.#replica.on('quorum', () => {
         this.#staleTicks = staleTicksMax
         send()
       }),

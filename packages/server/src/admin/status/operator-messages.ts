@@ -115,7 +115,7 @@ export function logQuorum(
       // If `members` is empty, this node is not in its group. The event `down` has already reported why.
       if (replica.status.members.length > 0) reportLater()
     }),
-    replica.on('primary', () => report(inMajority)),
+    replica.on('quorum', () => report(inMajority)),
   ]
   const { primary, obstacle } = replica.status
   if (primary) report(inMajority)

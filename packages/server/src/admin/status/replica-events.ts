@@ -103,7 +103,7 @@ function followHandOvers(replica: Replica, record: (event: NewEvent) => void): v
   replica.on('epoch', (epoch) => {
     adopted = epoch
   })
-  replica.on('primary', () => {
+  replica.on('quorum', () => {
     const before = committed
     committed = adopted
     if (committed === undefined || replica.status.voters.policy !== 'votequorum') return

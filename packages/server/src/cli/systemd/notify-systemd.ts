@@ -14,7 +14,7 @@ export interface SystemdNotifier {
 /** Events that may change the status line. */
 const statusEvents: readonly ReplicaEventName[] = [
   'view',
-  'primary',
+  'quorum',
   'no-quorum',
   'leader',
   'drain',

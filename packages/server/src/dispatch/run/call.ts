@@ -121,7 +121,7 @@ export class ReadCall implements QueryCall {
       }
       // Without a majority, the replica may be starting over, and then has no state.
       const lookAgain = (): void =>
-        hold.aborted || node.replica.isPrimary ? look() : sleep(node.replica.on('primary', wake))
+        hold.aborted || node.replica.hasQuorum ? look() : sleep(node.replica.on('quorum', wake))
       this.schedule(look).catch(reject)
     })
   }

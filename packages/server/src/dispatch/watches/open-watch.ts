@@ -51,7 +51,7 @@ export async function openWatch(
       typeof opened === 'function' ? readFeed(opened, checked, call) : await followLog(opened, checked, call)
     call.defer(() => feed.close())
     call.defer(node.defer(call.wake))
-    call.defer(node.replica.on('primary', call.wake))
+    call.defer(node.replica.on('quorum', call.wake))
     let hasFailed = false
     const next = (): string | null => {
       try {

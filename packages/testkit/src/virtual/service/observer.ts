@@ -82,7 +82,7 @@ export class Observer {
         if (nodeid !== own) continue
         running.add(id)
         // A replica that catches up passes the assignments of its node's earlier processes.
-        if (before.has(id) || !replica.isPrimary) continue
+        if (before.has(id) || !replica.hasQuorum) continue
         const call = `${effect.call.name}(${formatValue(effect.call.input)})`
         const text = `${`node ${own}`.padEnd(9)} performs ${call}, attempt ${attempt}${lastError ? `, after: ${lastError}` : ''}`
         this.attempts.push({ atMs: performance.now(), text, key, attempt })
