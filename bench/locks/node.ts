@@ -17,7 +17,7 @@ const node = await openBenchNode(lockService, 'locks', process.argv[2] ?? '')
 const { replica } = node
 const { submit } = replica
 // Without this, the memory of retained log entries would count as memory of locks.
-replica.tune({ limits: { retainedEntriesMax: 16 } })
+replica.admin.tune({ limits: { retainedEntriesMax: 16 } })
 await replica.ready({ deadlineMs: 60_000 })
 await node.listen(servicePort, '0.0.0.0')
 

@@ -11,7 +11,7 @@ limitGarbage()
 const node = await openBenchNode(storeService, 'store', process.argv[2] ?? '')
 const { replica } = node
 // On a busy host, the round that admits a blank node can take longer than the default lets a read wait.
-replica.tune({ timeouts: { noQuorumMs: patientLimits.deadlineMs } })
+replica.admin.tune({ timeouts: { noQuorumMs: patientLimits.deadlineMs } })
 await replica.ready({ deadlineMs: 600_000 })
 
 const caller = { name: 'bench', hasShare: false }

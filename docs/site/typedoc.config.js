@@ -43,6 +43,7 @@ export default {
   entryFileName: 'index.md',
   readme: 'none',
   disableSources: true,
+  excludeInternal: true,
   excludeExternals: true,
   externalPattern: ['**/node_modules/**'],
   excludeScopesInPaths: true,

@@ -83,6 +83,8 @@ function describeExport(checker: Checker, symbol: Name): string[] {
   // The name of a member such as `[Symbol.dispose]` ends with a number that changes.
   const printMember = (member: Name): string =>
     `${member.name.replace(/^.*@(\w+)@\d+$/, '[$1]')}${member.flags & SymbolFlags.Optional ? '?' : ''}: ${print(checker.getTypeOfSymbol(member))}`
+  const isInternal = (member: Name): boolean =>
+    member.getJsDocTags(checker).some(({ name }) => name === 'internal')
   const printMembers = (type: Type): string[] =>
     checker
       .getPropertiesOfType(type)
@@ -90,6 +92,7 @@ function describeExport(checker: Checker, symbol: Name): string[] {
         ({ name, declarations: [at] }) =>
           !name.includes('#') && name !== 'prototype' && !at?.path.includes('node_modules'),
       )
+      .filter((member) => !isInternal(member))
       .map(printMember)
       .sort()
 

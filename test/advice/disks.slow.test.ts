@@ -91,7 +91,7 @@ test('with votequorum, damage on the voter that stopped last needs force', async
   hosts.moveAway([1])
   await hosts.start()
   await hosts.waitForObstacle(2, 'lost-data')
-  hosts.replica(2).force({})
+  hosts.replica(2).admin.force({})
 
   await hosts.assertRows(['first'])
 })
@@ -111,7 +111,7 @@ test("if all voters are empty, force continues with a learner's data", async () 
   }
   const reporter = await waitUntil(() => [...voters, 4].find(reportsEarlierGroup))
 
-  hosts.replica(reporter).force({})
+  hosts.replica(reporter).admin.force({})
 
   await hosts.assertRows(['first'])
 })

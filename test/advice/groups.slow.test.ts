@@ -33,7 +33,7 @@ test('nodes that each listed only themselves join the chosen node, and become vo
   hosts.moveAway([1, 3])
   await hosts.start([1, 3])
   await hosts.add('joined')
-  await hosts.replica(2).changeVoters({ add: [1, 3] })
+  await hosts.replica(2).admin.changeVoters({ add: [1, 3] })
 
   await hosts.stop([2])
   await hosts.assertRows(['from 2', 'joined'])

@@ -76,7 +76,7 @@ test('if no node opens, accepting the history of the newest directory keeps all 
   await hosts.start([chosen], { ...upperCase, acceptHistory })
   await hosts.start(others, upperCase)
   await hosts.waitForObstacle(chosen, 'lost-data')
-  hosts.replica(chosen).force({})
+  hosts.replica(chosen).admin.force({})
 
   await hosts.assertRows(['A', 'B'])
 })

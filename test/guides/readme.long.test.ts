@@ -54,7 +54,7 @@ test('machine, service and remote call have at most 35 lines, and print what the
 /** Follows the README's replica. It keeps writes in flight, and prints the state's digest with its index. */
 const probe = `
 replica.subscribe((state) => state, ({ settings }) =>
-  console.log('state', replica.status.applied, replica.inspect(0).digest, settings.step))
+  console.log('state', replica.status.applied, replica.admin.inspect(0).digest, settings.step))
 replica.on('no-quorum', () => console.log('no-quorum'))
 setInterval(() => replica.submit.add(), 20)
 `

@@ -18,13 +18,13 @@ const openUpgradedReplica = `
   async function openUpgradedReplica(options) {
     const disk = new MemoryDisk()
     const old = await openReplica({ ...options, machine: v1, storage: disk.open() })
-    await old.holdUpgrades()
+    await old.admin.holdUpgrades()
     await old.close()
     return openReplica({ ...options, storage: disk.open() })
   }`
 
 const switchAndAdd = `
-  await Promise.all([replica.once('migrated'), replica.releaseUpgrades()])
+  await Promise.all([replica.once('migrated'), replica.admin.releaseUpgrades()])
   await replica.submit.add(2)
   await replica.barrier()`
 

@@ -94,7 +94,7 @@ function testIncident(
 }
 
 function limitMemory({ nodes }: Nodes, stateBytesMax: number): void {
-  for (const { replica } of nodes) replica.tune({ limits: { stateBytesMax } })
+  for (const { replica } of nodes) replica.admin.tune({ limits: { stateBytesMax } })
 }
 
 /** Lets a replica report a state that nodes in one process cannot reach, or cannot stay in. */
@@ -242,7 +242,7 @@ test('empty voters that join a forced node: QuorateEntriesMayBeLost', async () =
 
   await Promise.all([nodes.crash(2), nodes.crash(3)])
   await waitUntil(() => replica.status.obstacle !== null, 'node 1 is alone')
-  replica.force({ missing: [2, 3] })
+  replica.admin.force({ missing: [2, 3] })
   await waitUntil(() => replica.status.generation !== generation, 'the forced round')
   await Promise.all([nodes.restart(2), nodes.restart(3), replica.ready()])
 

@@ -63,11 +63,11 @@ test('a change that would lose the majority is refused with the reason', async (
 test('add shows for which node it waits', async ({ nodes }) => {
   const { replica } = nodes.node(1)
   await waitUntil(() => replica.status.upToDate.length === 3)
-  const { changeVoters } = replica
-  replica.changeVoters = async () => ({ from: [1, 2], to: [1, 2, 3], waitingFor: [3] })
+  const { changeVoters } = replica.admin
+  replica.admin.changeVoters = async () => ({ from: [1, 2], to: [1, 2, 3], waitingFor: [3] })
   const { out, code } = start(['members', 'add', '3'])
   await waitUntil(() => out.length > 0)
-  replica.changeVoters = changeVoters
+  replica.admin.changeVoters = changeVoters
   is(await code, 0)
   match(out[0] ?? '', /^Waiting for node 3/)
   equal(votersIn(nodes), [1, 2, 3])

@@ -32,7 +32,7 @@ test.before(async (context) => {
   context.folder = mkdtempSync(join(tmpdir(), 'quorate-node-'))
 })
 test.after.each(async ({ nodes }) => {
-  for (const { replica } of nodes.nodes) await replica.resume()
+  for (const { replica } of nodes.nodes) await replica.admin.resume()
 })
 test.after(async ({ nodes, client, folder }) => {
   await client.close()

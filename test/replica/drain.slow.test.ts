@@ -79,7 +79,7 @@ test(
     group.replica(3).whileLeading(() => {})
     const events: unknown[] = []
     group.replica(2).on('drain', ({ until }) => events.push(until))
-    const drain = observe(group.replica(1).drain({ nodeid: 2 }))
+    const drain = observe(group.replica(1).admin.drain({ nodeid: 2 }))
     for (const job of ['a', 'b', 'c']) await group.submit('run', job)
     await group.pass(120_000)
     equal(group.places, ['a@3', 'b@3', 'c@3', 'endless@3', 'old@2'])
@@ -90,7 +90,7 @@ test(
     group.running.get('old@2')?.()
     await group.pass()
     equal([drain.outcome, group.replica(1).state.outcomes], ['done', { old: 'done' }])
-    await group.replica(3).resume({ nodeid: 2 })
+    await group.replica(3).admin.resume({ nodeid: 2 })
     await group.submit('run', 'd')
     ok(group.running.has('d@2'))
     equal(events, ['resume', null])
@@ -100,14 +100,14 @@ test(
 test(
   'the drain of an operator survives a restart, and effects wait for its end',
   onGroup(async (group) => {
-    await group.replica(2).drain()
+    await group.replica(2).admin.drain()
     await Promise.all([group.cluster.closeService(2), group.pass(7_000)])
     await group.cluster.repair()
     group.perform(2)
     await group.submit('run', 'a')
     await group.pass(60_000)
     equal([group.places, await group.replica(1).submit.draining()], [[], [2]])
-    await group.replica(2).resume()
+    await group.replica(2).admin.resume()
     await group.pass()
     equal(group.places, ['a@2'])
   }),
@@ -118,9 +118,9 @@ test(
   onGroup(async (group) => {
     group.perform(2)
     await group.submit('run', 'old')
-    const drain = observe(group.replica(2).drain({ until: 'restart' }))
+    const drain = observe(group.replica(2).admin.drain({ until: 'restart' }))
     await group.submit('run', 'new')
-    await group.replica(1).resume({ nodeid: 2 })
+    await group.replica(1).admin.resume({ nodeid: 2 })
     await group.pass(60_000)
     equal([group.places, drain.outcome], [['old@2'], 'pending'])
     group.running.get('old@2')?.()
@@ -143,7 +143,9 @@ test(
     group.replica(3).whileLeading(() => {})
     await group.submit('run', 'a')
     group.cluster.network.partition([[1], [2], [3]])
-    const [busy, leading] = [2, 3].map((nodeid) => observe(group.replica(nodeid).drain({ until: 'restart' })))
+    const [busy, leading] = [2, 3].map((nodeid) =>
+      observe(group.replica(nodeid).admin.drain({ until: 'restart' })),
+    )
     await group.pass()
     equal([busy?.outcome, leading?.outcome], ['pending', 'done'])
     await group.pass(15_000)
@@ -157,7 +159,7 @@ test(
     group.cluster.network.setFailureDetection(2, 24_000)
     group.perform(2)
     await group.submit('run', 'a')
-    const drain = observe(group.replica(2).drain({ until: 'restart' }))
+    const drain = observe(group.replica(2).admin.drain({ until: 'restart' }))
     for (const nodeid of [1, 3]) group.cluster.kill(nodeid)
     await group.pass()
     group.running.get('a@2')?.()
@@ -172,7 +174,8 @@ test(
     group.perform(2)
     await group.submit('run', 'a')
     const stop = new AbortController()
-    const drain = (on: number, options: object) => observe(group.replica(on).drain({ nodeid: 2, ...options }))
+    const drain = (on: number, options: object) =>
+      observe(group.replica(on).admin.drain({ nodeid: 2, ...options }))
     const calls = [{ deadlineMs: 500 }, { signal: stop.signal }, { wait: false }, {}].map((each) =>
       drain(1, each),
     )
@@ -180,7 +183,7 @@ test(
     await group.pass(1_000)
     stop.abort()
     await Promise.all([group.cluster.closeService(3), group.pass(1_000)])
-    await group.replica(1).resume({ nodeid: 2 })
+    await group.replica(1).admin.resume({ nodeid: 2 })
     await group.pass()
     equal(
       calls.map(({ outcome }) => outcome),

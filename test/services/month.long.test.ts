@@ -191,7 +191,8 @@ class Month {
 
   async #measure(): Promise<number> {
     let bytes = 0
-    for await (const chunk of (await this.#group().capture()).snapshot?.chunks ?? []) bytes += chunk.length
+    for await (const chunk of (await this.#group().admin.capture()).snapshot?.chunks ?? [])
+      bytes += chunk.length
     return bytes
   }
 

@@ -125,7 +125,7 @@ export class Rig {
 
   /** Returns the values as a running node has applied them. */
   values(node = 1): SettingValues {
-    return this.#cluster.service(node).replica.settingsSections[0]?.values ?? {}
+    return this.#cluster.service(node).replica.internals.settingsSections[0]?.values ?? {}
   }
 
   /** Returns the names of the settings for which a running node reports a problem. */
@@ -144,7 +144,7 @@ export class Rig {
 
   /** Acts as `config set` or `unset`, through a running node. */
   set(node: number, name: Name, value: SettingValue = defaults[name]): Promise<unknown> {
-    const [section] = this.#cluster.service(node).replica.settingsSections
+    const [section] = this.#cluster.service(node).replica.internals.settingsSections
     assert(section)
     return section.change({ [name]: value }, {}, { deadlineMs: 5_000 })
   }

@@ -52,7 +52,8 @@ async function openCluster() {
         }
       }
     }
-    intercept(replica, 'barrier', 'drain', 'resume', 'changeVoters', 'holdUpgrades', 'releaseUpgrades')
+    intercept(replica, 'barrier')
+    intercept(replica.admin, 'drain', 'resume', 'changeVoters', 'holdUpgrades', 'releaseUpgrades')
     intercept(replica.metadata, 'update')
     return { hasFailed: () => endMs !== undefined }
   }

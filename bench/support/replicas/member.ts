@@ -68,10 +68,10 @@ const joined: Joined = {
 /** Stores a snapshot of this replica's state while nothing else happens. */
 async function snapshot(): Promise<TimedSnapshot | undefined> {
   const stored = storage?.nextSnapshot()
-  replica.tune({ timeouts: { snapshotMs: 1 } })
+  replica.admin.tune({ timeouts: { snapshotMs: 1 } })
   await replica.submit.write('one more')
   const timed = await stored
-  replica.tune({ timeouts: { snapshotMs: undefined } })
+  replica.admin.tune({ timeouts: { snapshotMs: undefined } })
   return timed
 }
 

@@ -12,6 +12,7 @@ import { type TuneReplicaOptions, tuneReplica } from './tune-replica.ts'
 type Bounds = Record<string, number>
 
 class Replica {
+  readonly admin = this
   readonly status: { group: string; ended: Error | null } = { group: 'counter', ended: null }
   readonly opened: { limits: Bounds; timeouts: Bounds } = {
     limits: { open: 10, room: 100 },
@@ -73,10 +74,10 @@ test('a real replica follows the map', async () => {
 
   await using tuning = await tuneReplica(replica, map)
   assert.equal(tuning.problems, [])
-  assert.is(replica.bounds.limits.batchCommandsMax, 64)
+  assert.is(replica.admin.bounds.limits.batchCommandsMax, 64)
 
   map.change({ [key]: undefined })
-  await waitUntil(() => replica.bounds.limits.batchCommandsMax === 32, 'the original limit is restored')
+  await waitUntil(() => replica.admin.bounds.limits.batchCommandsMax === 32, 'the original limit is restored')
 })
 
 test('keys of other groups are ignored', async () => {
@@ -196,7 +197,7 @@ test('after its key was deleted, a limit is restored as soon as the other limits
 test('after a key was deleted, the program can change the limit itself', async () => {
   const { replica, change } = await open({ 'quorate.counter.limits.open': 20 })
   await change({ 'quorate.counter.limits.open': undefined })
-  replica.tune({ limits: { open: 33 } })
+  replica.admin.tune({ limits: { open: 33 } })
   await change({ 'quorate.counter.timeouts.tickMs': 9 })
   assert.is(replica.bounds.limits['open'], 33)
 })

@@ -8,11 +8,13 @@ import { named, schemaOf, section, whole } from './schemas/sections.ts'
 /** The parts of a replica that `tuneReplica` needs. Replicas of @quorate/core have them. */
 export interface TunableReplica {
   readonly status: { readonly group: string; readonly ended: Error | null }
-  /**
-   * Throws without changing anything if it rejects a value. `undefined` restores the value that the replica was opened
-   * with.
-   */
-  tune(changes: { readonly limits?: object; readonly timeouts?: object }): void
+  readonly admin: {
+    /**
+     * Throws without changing anything if it rejects a value. `undefined` restores the value that the replica was opened
+     * with.
+     */
+    tune(changes: { readonly limits?: object; readonly timeouts?: object }): void
+  }
 }
 
 export interface TuneReplicaOptions {
@@ -134,7 +136,7 @@ class Tuner {
   /** Returns the reason why the replica rejects the settings, or `null` if it has accepted them. */
   #tune(settings: readonly Setting[]): string | null {
     try {
-      this.#replica.tune(nest(new Map(settings)).value as object)
+      this.#replica.admin.tune(nest(new Map(settings)).value as object)
     } catch (error) {
       return error instanceof Error ? error.message : `${error}`
     }

@@ -22,7 +22,7 @@ async function runGroup(dataDirectories: string, backup: string) {
   const { network, nodes, store } = group
   const stop = new AbortController()
   // The voters store snapshots early, and retain so few entries that the learner needs a snapshot, too.
-  for (const { replica } of nodes) replica.tune({ limits: { logBytesMax: 1, retainedEntriesMax: 2 } })
+  for (const { replica } of nodes) replica.admin.tune({ limits: { logBytesMax: 1, retainedEntriesMax: 2 } })
   await nodes[0].service.identities.addToken('ann', token, { role: 'operator' })
   await store.put('text', 'grüße')
   await store.put('bytes', Uint8Array.of(0, 255))
@@ -31,7 +31,7 @@ async function runGroup(dataDirectories: string, backup: string) {
   const learner = await recordLearner(network.node(4))
   await learner.replica.ready()
   // The same work again stays in the log.
-  for (const { replica } of nodes) replica.tune({ limits: { logBytesMax: 2 ** 20 } })
+  for (const { replica } of nodes) replica.admin.tune({ limits: { logBytesMax: 2 ** 20 } })
   await exerciseServices(group, 'b/', stop.signal)
 
   await backUp(nodes[0].replica, backup)

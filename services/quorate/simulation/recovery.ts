@@ -25,18 +25,20 @@ const recoveries: Readonly<Record<string, (cluster: ServiceCluster, survivor: nu
     for (const nodeid of missing) cluster.kill(nodeid)
     await cluster.clock.advance(cluster.random.below(8_000))
     await cluster.callNode(survivor, ({ replica }) => {
-      replica.force({ missing, voters: [survivor] })
+      replica.admin.force({ missing, voters: [survivor] })
       return replica.ready()
     })
     await cluster.clock.advance(cluster.random.below(15_000))
     // The other hosts return with their old data, or with new disks.
     for (const nodeid of missing) if (cluster.random.oneIn(2)) cluster.loseDisk(nodeid)
     await cluster.repair()
-    await cluster.callNode(survivor, ({ replica }) => replica.changeVoters({ add: missing }))
+    await cluster.callNode(survivor, ({ replica }) => replica.admin.changeVoters({ add: missing }))
   },
 
   async restore(cluster, survivor) {
-    const disk = await cluster.callNode(survivor, async ({ replica }) => restore(await replica.capture()))
+    const disk = await cluster.callNode(survivor, async ({ replica }) =>
+      restore(await replica.admin.capture()),
+    )
     await cluster.clock.advance(cluster.random.below(8_000))
     for (const nodeid of cluster.nodes) cluster.loseDisk(nodeid, nodeid === survivor ? disk : undefined)
     await cluster.clock.advance(cluster.random.below(8_000))

@@ -9,5 +9,5 @@ export default () =>
     seed: 2,
     durationMs: 10_000,
     callers: createLockWorkload().callers,
-    check: (_, run) => run.count(`digest ${run.cluster.service(1).replica.inspect(0).digest}`),
+    check: (_, run) => run.count(`digest ${run.cluster.service(1).replica.admin.inspect(0).digest}`),
   })

@@ -26,7 +26,7 @@ const node = await openNode(service, {
   history: { entriesMax: keptEntries },
   log: null,
 })
-node.replica.tune({ limits: { retainedEntriesMax: keptEntries } })
+node.replica.admin.tune({ limits: { retainedEntriesMax: keptEntries } })
 await node.replica.ready()
 // The token of each client is its name.
 for (const name of ['ann', 'bob']) await node.service.identities.addToken(name, name, { role: 'operator' })

@@ -65,5 +65,5 @@ serve({
     const { primary, members, obstacle, role, voters } = replica().status
     return { primary, members: members.map(({ nodeid }) => nodeid), obstacle, role, voters: voters.nodeids }
   },
-  reportFenced: (nodeid: number) => replica().reportFenced(nodeid),
+  reportFenced: (nodeid: number) => replica().admin.reportFenced(nodeid),
 })

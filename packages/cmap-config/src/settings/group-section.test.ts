@@ -22,7 +22,7 @@ test('rule 4: a key counts at the start, even if the group is ready before the s
   await using replica = await open(1)
   const map = await LocalMap.open(new MemoryMap({ 'q.step': 5 }), 'q.')
   const host = { replica: replica as Replica, map, warn() {} }
-  const sections = replica.settingsSections.map((section) => new GroupSection(host, section))
+  const sections = replica.internals.settingsSections.map((section) => new GroupSection(host, section))
   await using _other = await open(2)
   await replica.ready()
   // A premature round would need one read, and then a few turns for its write-back.

@@ -44,18 +44,18 @@ export async function shareSettings<M extends Machine>(
   source: WritableMap,
   options: ShareSettingsOptions = {},
 ): Promise<SharedSettings> {
-  if (replica?.settingsSections === undefined || typeof source?.set !== 'function')
+  if (replica?.internals === undefined || typeof source?.set !== 'function')
     throw new TypeError(
       'shareSettings needs a replica and a map. Did you forget to await openReplica or Cmap.open?',
     )
   const { prefix = `quorate.${replica.status.group}.`, warning = warnProcess } = options
   const fullPrefix = prefix.endsWith('.') ? prefix : `${prefix}.`
-  checkKeys(replica, fullPrefix)
+  checkKeys(replica.internals, fullPrefix)
   const map = await LocalMap.open(source, fullPrefix)
   // An error of the application's function must not interrupt the exchange.
   const warn = (each: SettingsWarning): void => queueMicrotask(() => warning(each))
   const host = { replica: replica as Replica, map, warn }
-  const sections = replica.settingsSections.map((section) => new GroupSection(host, section))
+  const sections = replica.internals.settingsSections.map((section) => new GroupSection(host, section))
   let misspelt: readonly ConfigProblem[] = []
   const checkSpelling = (): void => {
     const before = misspelt
@@ -77,7 +77,7 @@ export async function shareSettings<M extends Machine>(
   }
 }
 
-function checkKeys({ settingsSections }: Pick<Replica, 'settingsSections'>, prefix: string): void {
+function checkKeys({ settingsSections }: Replica['internals'], prefix: string): void {
   const keys = settingsSections.flatMap((section) =>
     section.names.map((name) => prefix + section.prefix + name),
   )

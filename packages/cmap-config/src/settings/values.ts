@@ -1,6 +1,7 @@
 // Reads the values of settings from a map or from the shell, where any value may be a string.
 
-import type { SettingsSection, SettingValue, SettingValues } from '@quorate/core'
+import type { SettingValue, SettingValues } from '@quorate/core'
+import type { SettingsSection } from '@quorate/core/internal'
 import type { CmapValue } from '../cmap/values.ts'
 import { convertValue } from '../live-config/convert.ts'
 import { hideValues } from '../live-config/problems.ts'

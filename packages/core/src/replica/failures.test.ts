@@ -48,7 +48,7 @@ test(
     await named
     await assertNoQuorum(cutOff, /the view has node 1; nodes 2, 3 are missing/)
     // The next read fails at once. If it waited for noQuorumMs again, this test would hang.
-    cutOff.tune({ timeouts: { noQuorumMs: 3_600_000 } })
+    cutOff.admin.tune({ timeouts: { noQuorumMs: 3_600_000 } })
     await assertNoQuorum(cutOff, /nodes 2, 3 are missing/)
   }),
 )

@@ -237,7 +237,7 @@ test('the types of inputs, results and state follow from the reducers', () => {
       // @ts-expect-error the state has no such field
       () => replica.read((state) => state.missing),
       // @ts-expect-error the event does not exist
-      () => replica.on('quorum', () => {}),
+      () => replica.on('majority', () => {}),
     ]
   }
   assert.type(typed, 'function')
@@ -258,18 +258,26 @@ const refusals: readonly [what: string, call: Call, message: RegExp][] = [
     (r) => r.with({ deadlineM: 5 }),
     /there is no option deadlineM. Did you mean deadlineMs/,
   ],
-  ['force()', (r) => r.force(), /replica.force needs an order, such as .* \(got undefined\)/],
   [
-    'force({ miss: [1] })',
-    (r) => r.force({ miss: [1] }),
-    /replica.force: there is no option miss. Valid names: missing/,
+    'admin.force()',
+    (r) => r.admin.force(),
+    /replica.admin.force needs an order, such as .* \(got undefined\)/,
   ],
   [
-    'force({ missing: 3 })',
-    (r) => r.force({ missing: 3 }),
-    /replica.force: missing is 3: give a list of node ids/,
+    'admin.force({ miss: [1] })',
+    (r) => r.admin.force({ miss: [1] }),
+    /replica.admin.force: there is no option miss. Valid names: missing/,
   ],
-  ['force({ voters: null })', (r) => r.force({ voters: null }), /replica.force: voters is null: give a list/],
+  [
+    'admin.force({ missing: 3 })',
+    (r) => r.admin.force({ missing: 3 }),
+    /replica.admin.force: missing is 3: give a list of node ids/,
+  ],
+  [
+    'admin.force({ voters: null })',
+    (r) => r.admin.force({ voters: null }),
+    /replica.admin.force: voters is null: give a list/,
+  ],
   ['read()', (r) => r.read(), /replica.read: select must be a function, such as .* \(got undefined\)/],
   [
     'read(f, { signl: 1 })',
@@ -290,7 +298,7 @@ const refusals: readonly [what: string, call: Call, message: RegExp][] = [
     /replica.perform: options must be an object \(got null\)/,
   ],
   ["on('vieww', f)", (r) => r.on('vieww', () => {}), /there is no event vieww. Did you mean view/],
-  ["on('x', f)", (r) => r.on('x', () => {}), /there is no event x. Valid names: view, epoch, primary/],
+  ["on('x', f)", (r) => r.on('x', () => {}), /there is no event x. Valid names: view, epoch, quorum/],
   ["on('view')", (r) => r.on('view'), /replica.on: listener must be a function, .* \(got undefined\)/],
   ["once('curent')", (r) => r.once('curent'), /there is no event curent. Did you mean current/],
   [
@@ -305,9 +313,9 @@ const refusals: readonly [what: string, call: Call, message: RegExp][] = [
     /there is no option deadline. Did you mean deadlineMs/,
   ],
   [
-    "reportFenced('x')",
-    (r) => r.reportFenced('x'),
-    /replica.reportFenced has the invalid node id 'x': a node/,
+    "admin.reportFenced('x')",
+    (r) => r.admin.reportFenced('x'),
+    /replica.admin.reportFenced has the invalid node id 'x': a node/,
   ],
 ]
 
@@ -333,7 +341,7 @@ test(
     const replica = await cluster.open(1)
     await replica.close()
     assert.throws(
-      () => replica.reportFenced(2),
+      () => replica.admin.reportFenced(2),
       ({ code }: QuorateError) => code === 'Closed',
     )
   }),

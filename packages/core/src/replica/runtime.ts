@@ -352,7 +352,7 @@ export class ReplicaRuntime {
 
   tune(changes: Tunables): void {
     forbidInMachine(
-      'replica.tune',
+      'replica.admin.tune',
       'bounds belong to one node. Emit an event with ctx.emit, and call tune where it is read',
     )
     this.checkOpen()

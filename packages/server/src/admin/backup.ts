@@ -40,7 +40,7 @@ export function backupRoute(app: Routes, { node, keepState }: RouteHost): void {
     async ({ identity, log }, reply) => {
       checkProven(identity, 'read a backup, which contains all data')
       const giveBack = quota.take(identity.name)
-      const stored = await node.replica.capture({ deadlineMs: node.deadlineMs }).catch((error) => {
+      const stored = await node.replica.admin.capture({ deadlineMs: node.deadlineMs }).catch((error) => {
         giveBack()
         throw error
       })

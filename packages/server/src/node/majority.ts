@@ -68,7 +68,7 @@ export class Majority {
   /** How long the group has recently needed to commit an entry, or to confirm a read if it is idle, in milliseconds (C2.7). */
   get latencyMs(): number {
     // The newer measurement counts. In an idle group, one slow commit would otherwise extend the deadlines for ever.
-    return this.#probeMs ?? this.#replica.commitMs
+    return this.#probeMs ?? this.#replica.internals.commitMs
   }
 
   /** Calls `listener` whenever `isPresent` may have changed, until the returned function is called. */
@@ -107,7 +107,7 @@ export class Majority {
     this.#probing = new AbortController()
     const startMs = performance.now()
     try {
-      await this.#replica.probe({ deadlineMs: silenceMax.msMin, signal: this.#probing.signal })
+      await this.#replica.admin.probe({ deadlineMs: silenceMax.msMin, signal: this.#probing.signal })
       // A read waits for no disk, so it says nothing about a group that is silent because its disks are still writing.
       const { stored, applied } = this.#replica.status
       const isIdle = stored === null || stored.last + stored.waiting.entries <= applied

@@ -254,7 +254,7 @@ test("the group uses the leader's settings, and each node its own limits", async
   equal(service.limits, { ...http, pollsPerClientMax: 10_000 })
   await configure(context, { most: 8, http: patientLimits, limits: { openCommandsMax: 300 } })
   await configured(8)
-  equal([service.limits.streamsPerClientMax, replica.bounds.limits.openCommandsMax], [1_000, 300])
+  equal([service.limits.streamsPerClientMax, replica.admin.bounds.limits.openCommandsMax], [1_000, 300])
 })
 
 /** Returns the status of /healthz, and the name in the node's certificate. */

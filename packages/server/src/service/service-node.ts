@@ -80,7 +80,7 @@ export class ServiceNode<M extends Machine = Machine> {
   readonly metrics: Registry = new Registry()
   readonly log: Log
   readonly #barriers = new SharedReads(() => this.replica.barrier({ deadlineMs: this.deadlineMs }))
-  readonly #probes = new SharedReads(() => this.replica.probe({ deadlineMs: this.deadlineMs }))
+  readonly #probes = new SharedReads(() => this.replica.admin.probe({ deadlineMs: this.deadlineMs }))
   readonly #host: NodeHost
   /** Starts the names of the service's settings. It is empty, or the name of a part with a dot. */
   readonly #prefix: string

@@ -88,15 +88,15 @@ test('commands that are applied while a backup is being written are not in it', 
   let appliedAtRead = 0
   await folder.runGroup('-later', {}, async (replicas) => {
     const [replica] = replicas as [(typeof replicas)[0]]
-    const late: Pick<Replica, 'capture'> = {
+    const late: Pick<Replica['admin'], 'capture'> = {
       async capture(call) {
-        const stored = await replica.capture(call)
+        const stored = await replica.admin.capture(call)
         appliedAtRead = replica.status.applied
         await note(replicas, 'later', 3)
         return stored
       },
     }
-    is((await backUp(late as Replica, file('later'))).index, appliedAtRead)
+    is((await backUp({ admin: late } as Replica, file('later'))).index, appliedAtRead)
     ok(replica.status.applied > appliedAtRead)
   })
 })
@@ -104,7 +104,7 @@ test('commands that are applied while a backup is being written are not in it', 
 test('without a quorum no backup is written, since the other nodes may have confirmed more', async () => {
   await folder.runGroup('-alone', {}, async ([first, ...others]) => {
     await Promise.all(others.map((replica) => replica.close()))
-    first?.tune({ timeouts: { noQuorumMs: 100 } })
+    first?.admin.tune({ timeouts: { noQuorumMs: 100 } })
     const error = await backUp(first as NonNullable<typeof first>, file('alone')).catch(
       (thrown: unknown) => thrown,
     )

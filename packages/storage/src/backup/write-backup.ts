@@ -31,7 +31,7 @@ import { checkBackup, Damage } from './read-backup.ts'
 export async function backUp(replica: Replica, file: string, work: LongWork = {}): Promise<BackupSummary> {
   checkSignalOption(work)
   const { signal } = work
-  const stored = await replica.capture({ signal })
+  const stored = await replica.admin.capture({ signal })
   return writeBackup(resolve(file), encodeBackup(stored), work)
 }
 

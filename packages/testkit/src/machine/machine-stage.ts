@@ -233,7 +233,7 @@ export class MachineStage<M extends AnyMachine> {
     })
   }
 
-  /** Drains a node, as `replica.drain` does, or resumes it. */
+  /** Drains a node, as `replica.admin.drain` does, or resumes it. */
   setDraining(nodeid: number, isDraining: boolean): void {
     this.#submit(this.#nodeids[0] as number, '$drain', { nodeid, isDraining })
   }

@@ -126,7 +126,7 @@ const handlers: {
   status: async (replica) => (replica === undefined ? null : summaryOf(replica)),
   digest: (replica, { deadlineMs }) => opened(replica).read(digestOf, { deadlineMs }),
   contents: (replica, { deadlineMs }) => opened(replica).read(contentsOf, { deadlineMs }),
-  changeVoters: (replica, options) => opened(replica).changeVoters(options),
+  changeVoters: (replica, options) => opened(replica).admin.changeVoters(options),
   async close(replica) {
     await replica?.close()
     setImmediate(() => process.disconnect())

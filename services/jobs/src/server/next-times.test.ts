@@ -11,7 +11,7 @@ test('for a job whose time zone this node lacks, only the times that the group h
     [dueTimer('home'), Date.parse('2030-01-01T02:00:00Z')],
   ])
   const replica = {
-    timers: () => [...found].map(([key, dueMs]) => ({ key, dueMs })),
+    admin: { timers: () => [...found].map(([key, dueMs]) => ({ key, dueMs })) },
     timesOf: (key: string) => [found.get(key)],
   }
   const untilMs = Date.parse('2030-01-03T00:00:00Z')

@@ -55,7 +55,7 @@ export function nextTimes(
   // The result has at most `limit` times. So it needs only the `limit` jobs that are due first.
   const queue: (NextTime & { readonly times: Iterator<number, undefined> })[] = []
   const prefix = dueTimer('')
-  for (const { key, dueMs } of replica.timers()) {
+  for (const { key, dueMs } of replica.admin.timers()) {
     if (dueMs > untilMs || queue.length === limit) break
     const job = key.startsWith(prefix) ? jobs.get(key.slice(prefix.length)) : undefined
     if (job === undefined || !isSelected(job.name)) continue

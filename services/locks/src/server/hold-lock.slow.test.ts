@@ -125,10 +125,10 @@ test('a node stops waiting for a lock if its session expires while the node is p
 })
 
 test('the jobs of a drained node still get their locks', async (context) => {
-  await context.nodes.replica(1).drain()
+  await context.nodes.replica(1).admin.drain()
   const { release } = await hold(context, 1, 'h')
   release()
-  await context.nodes.replica(1).resume()
+  await context.nodes.replica(1).admin.resume()
 })
 
 testOnVirtualTime('a node that is cut off loses its lock before another node gets it', async (cluster) => {

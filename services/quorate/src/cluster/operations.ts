@@ -327,7 +327,7 @@ async function drain(node: ServiceNode, nodeid: number): Promise<string[]> {
   const { replica, deadlineMs } = node
   const findDrain = () => replica.status.drains.find((each) => each.nodeid === nodeid)
   if (!replica.status.members.some((member) => member.nodeid === nodeid)) return []
-  if (findDrain()?.until !== 'resume') await replica.drain({ nodeid, wait: false, deadlineMs })
+  if (findDrain()?.until !== 'resume') await replica.admin.drain({ nodeid, wait: false, deadlineMs })
   return findDrain()?.effects.map((key) => key.replace(/^jobs\//, '')) ?? []
 }
 

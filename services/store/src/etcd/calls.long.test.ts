@@ -301,7 +301,7 @@ test('all nodes name one leader. Without a majority, a node names none, and does
   group.network.partition([[1], [2, 3]])
   const { replica } = group.node(1)
   await waitUntil(() => replica.status.obstacle !== null)
-  await Promise.all([2, 3].map((nodeid) => group.node(nodeid).replica.probe()))
+  await Promise.all([2, 3].map((nodeid) => group.node(nodeid).replica.admin.probe()))
   equal(await Promise.all([1, 2, 3].map(findLeader)), [undefined, 2, 2])
 
   using strict = new GrpcClient(group.url(1), { hasleader: 'true' })

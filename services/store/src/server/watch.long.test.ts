@@ -153,7 +153,7 @@ test('after `force`, no revision is used again, and each watch must start over',
   const lost = await put(second)
   for await (const part of parts.values({ preventCancel: true })) if (part.includes('"type":"put"')) break
   await waitUntil(() => first.status.obstacle !== null)
-  first.force({ missing: [2, 3], voters: [1] })
+  first.admin.force({ missing: [2, 3], voters: [1] })
   ok((await put(first)).revision > lost.revision + 1e9)
   group.network.heal()
   // The stream ends without the new value.

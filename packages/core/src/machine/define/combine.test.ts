@@ -97,10 +97,10 @@ test('each part has its own state, commands, timers, effects and events', async 
   equal([...ofJobs.state.done], [['a', 'a is done']])
 
   await ofCounter.submit.add(8)
-  const [timer] = [...ofCounter.timers()]
+  const [timer] = [...ofCounter.admin.timers()]
   is(timer?.key, 'late')
   equal(ofCounter.timesOf('late'), [timer?.dueMs])
-  equal([...ofJobs.timers()], [])
+  equal([...ofJobs.admin.timers()], [])
 
   await ofCounter.submit.add(7)
   await new Promise<void>((resolve) =>

@@ -1,4 +1,4 @@
-// The timers and effects of a machine, as `replica.timers()` and `replica.effects()` show them.
+// The timers and effects of a machine, as `replica.admin.timers()` and `replica.admin.effects()` show them.
 
 import { decode } from '../data/decode.ts'
 import { type Effect, isReserved } from '../effects/effects.ts'

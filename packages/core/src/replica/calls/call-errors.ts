@@ -162,7 +162,7 @@ export function copyOf({ code, message, cause }: QuorateError, outcome?: Outcome
 export function needlessForce(): QuorateError {
   return new QuorateError(
     'Rejected',
-    'Nothing is forced, because the group has a majority. To change its voters, use replica.changeVoters',
+    'Nothing is forced, because the group has a majority. To change its voters, use replica.admin.changeVoters',
   )
 }
 

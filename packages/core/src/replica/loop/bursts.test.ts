@@ -115,7 +115,7 @@ test('onApplied gets the time of its own reducer, and nothing for a copy', async
 const bursts: Record<string, (replica: Costly) => Promise<unknown>> = {
   'commands in one entry': burst,
   'commands in many entries'(replica) {
-    replica.tune({ limits: { batchCommandsMax: 1, proposalsInFlightMax: count } })
+    replica.admin.tune({ limits: { batchCommandsMax: 1, proposalsInFlightMax: count } })
     return burst(replica)
   },
   'rejections, which repeat the commands before them': (replica) =>
@@ -132,8 +132,8 @@ for (const [name, start] of Object.entries(bursts))
     const seen = new Map<number, unknown>()
     const look = (): void => {
       const { state, status } = replica
-      const pending = [...replica.timers(), ...replica.effects()].length
-      const view = [state.done, state.rows.size, pending, replica.inspect(0).digest]
+      const pending = [...replica.admin.timers(), ...replica.admin.effects()].length
+      const view = [state.done, state.rows.size, pending, replica.admin.inspect(0).digest]
       assert.equal(view, seen.get(status.applied) ?? view)
       seen.set(status.applied, view)
     }
@@ -177,10 +177,10 @@ test('a linearizable read waits for the paused entry, and the history has each c
 test('a pause does not index or hash the pending timers and effects again', async () => {
   await using replica = await open()
   await burst(replica)
-  replica.inspect(0)
+  replica.admin.inspect(0)
   const spies = [mock.method(HashedMap.prototype, 'put'), mock.method(EntryHash.prototype, 'add')]
   const { results } = await pause(replica)
-  replica.inspect(0)
+  replica.admin.inspect(0)
   const calls = spies.map((spy) => spy.mock.callCount())
   mock.reset()
   await results

@@ -130,7 +130,7 @@ test(
   onThree(async (nodes, network) => {
     const [node] = nodes
     const { replica } = node
-    replica.tune({ limits: { batchCommandsMax: 512 } })
+    replica.admin.tune({ limits: { batchCommandsMax: 512 } })
     await skewOnce(node, nodes)
     beginEpoch(network)
     await waitUntil(() => isBack(node), 'the replica is up to date again')
@@ -243,7 +243,7 @@ test('if a replica starts over and gets a shorter log through `force`, it still 
     await waitUntil(() => last.replica.state.value === 52 || hasDiverged(), 'node 5 has a wrong state')
     if (!hasDiverged()) network.reform([2, 3, 4, 5])
     await waitUntil(() => survivor.replica.status.members.length === 2, 'node 5 has started over')
-    survivor.replica.force({ missing: [2, 3, 4], voters: [1] })
+    survivor.replica.admin.force({ missing: [2, 3, 4], voters: [1] })
     await Promise.all([survivor, last].map(({ replica }) => replica.ready()))
     assert.is(await survivor.replica.submit.add(7), 7)
     await waitUntil(() => last.replica.state.value === 7, 'node 5 has the new value')

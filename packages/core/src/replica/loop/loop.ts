@@ -178,7 +178,7 @@ export class Loop {
   replicated: ReplicatedState
   /** `null` if there is no storage. */
   compaction: Compaction | null
-  /** See `Replica.commitMs`. */
+  /** See `replica.internals.commitMs`. */
   commitMs = 0
   /** The entry that is currently being timed for `commitMs`, and when it was appended. */
   #measured: { readonly index: Index; readonly sinceMs: number } | null = null

@@ -290,7 +290,7 @@ test(
   ),
 )
 
-// `replica.capture`: the state at one moment, encoded while commands continue.
+// `replica.admin.capture`: the state at one moment, encoded while commands continue.
 
 async function withReplica<T>(act: (replica: Replica<typeof counter>) => Promise<T>): Promise<T> {
   const transport = new MemoryNetwork({ nodes: [1] }).node(1)
@@ -310,7 +310,7 @@ test('a capture does not include commands that are applied later', () =>
   withReplica(async (replica) => {
     await replica.submit.add(5)
     const { applied } = replica.status
-    const captured = await replica.capture()
+    const captured = await replica.admin.capture()
     await replica.submit.add(7)
     const { index, state } = await stateAtEnd(counter, captured)
     assert.equal([index, state], [applied, { value: 5, names: [] }])
@@ -327,8 +327,9 @@ test('encoding a capture yields to the event loop after each chunk', () =>
     })
     let next = counting
     const chunks: number[] = []
-    for await (const { length } of ((await replica.capture()).snapshot as NonNullable<Stored['snapshot']>)
-      .chunks)
+    for await (const { length } of (
+      (await replica.admin.capture()).snapshot as NonNullable<Stored['snapshot']>
+    ).chunks)
       chunks.push(length)
     clearImmediate(next)
     assert.ok(chunks.length > 3 && Math.max(...chunks) <= 64, `${chunks}`)

@@ -76,7 +76,7 @@ test('replicas that were forced separately warn when they meet', async () => {
   for (const replica of group.replicas) {
     const { nodeid } = replica.status.self
     await waitUntil(() => replica.status.obstacle !== null, 'the partition')
-    replica.force({ missing: nodes.filter((other) => other !== nodeid), voters: [nodeid] })
+    replica.admin.force({ missing: nodes.filter((other) => other !== nodeid), voters: [nodeid] })
     await replica.ready()
   }
   equal(group.lastWarnings.size, 0)

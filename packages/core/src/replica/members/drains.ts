@@ -17,13 +17,13 @@ import {
   throwIfAborted,
 } from '../calls/call-options.ts'
 
-/** Options of `replica.resume`. */
+/** Options of `replica.admin.resume`. */
 export interface ResumeOptions extends OnceOptions {
   /** Id of the node. Default: the node of this replica. */
   readonly nodeid?: number | undefined
 }
 
-/** Options of `replica.drain`. */
+/** Options of `replica.admin.drain`. */
 export interface DrainOptions extends ResumeOptions {
   /**
    * When the drain ends. `'resume'` (the default): when somebody calls `resume`, even if the node restarts meanwhile.
@@ -88,12 +88,12 @@ export class Drains {
     checkOnceOptions(options, ['nodeid', 'until', 'wait'])
     const { self, finished } = this.#options
     const { nodeid = self().nodeid, until = 'resume', wait = true, ...call } = options
-    checkChoice('replica.drain: until', until, ['resume', 'restart'])
+    checkChoice('replica.admin.drain: until', until, ['resume', 'restart'])
     if (typeof wait !== 'boolean')
-      badOption(`replica.drain: wait must be true or false (got ${inspect(wait)})`)
+      badOption(`replica.admin.drain: wait must be true or false (got ${inspect(wait)})`)
     if (until === 'restart' && nodeid !== self().nodeid)
-      badOption(`replica.drain: only node ${inspect(nodeid)} itself can drain until its restart`)
-    this.#checkCall('replica.drain', nodeid, call)
+      badOption(`replica.admin.drain: only node ${inspect(nodeid)} itself can drain until its restart`)
+    this.#checkCall('replica.admin.drain', nodeid, call)
     if (until === 'restart') {
       this.isStopping = true
       this.update()
@@ -109,7 +109,7 @@ export class Drains {
   async resume(options: ResumeOptions): Promise<void> {
     checkOnceOptions(options, ['nodeid'])
     const { nodeid = this.#options.self().nodeid, ...call } = options
-    this.#checkCall('replica.resume', nodeid, call)
+    this.#checkCall('replica.admin.resume', nodeid, call)
     await this.#options.submit('$drain', { nodeid, isDraining: false }, call)
   }
 

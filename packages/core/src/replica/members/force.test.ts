@@ -1,4 +1,4 @@
-// `replica.force`: the remaining members continue, and members that return with the old log give it up.
+// `replica.admin.force`: the remaining members continue, and members that return with the old log give it up.
 
 import { channel } from 'node:diagnostics_channel'
 import { waitUntil } from '@quorate/test-support/wait-until'
@@ -18,7 +18,7 @@ async function splitByForce({ network }: Cluster, [survivor, second, third]: Thr
   network.partition([[1], [2, 3]])
   await second.submit.add(100)
   await waitUntil(() => !survivor.status.primary, 'node 1 is alone')
-  survivor.force({ missing: [2, 3], voters: [1] })
+  survivor.admin.force({ missing: [2, 3], voters: [1] })
   await survivor.ready()
 }
 
@@ -33,7 +33,7 @@ test(
     await Promise.all([second.close(), third.close()])
     await waitUntil(() => survivor.status.obstacle?.reason === 'no-quorum', 'the survivor waits')
     const waiting = survivor.submit.add(10)
-    survivor.force({ missing: [2, 3], voters: [1] })
+    survivor.admin.force({ missing: [2, 3], voters: [1] })
     assert.is(await waiting, 11)
     assert.equal(survivor.status.voters, { nodeids: [1], policy: 'majority' })
     assert.is(await survivor.read((state) => state.value), 11)
@@ -47,7 +47,7 @@ test(
     await Promise.all([second.close(), third.close()])
     await waitUntil(() => survivor.status.obstacle?.reason === 'no-quorum', 'the survivor waits')
     const noQuorum = survivor.once('no-quorum')
-    survivor.force({ missing: [2], voters: [1] })
+    survivor.admin.force({ missing: [2], voters: [1] })
     assert.equal((await noQuorum).obstacle, { reason: 'no-quorum', missing: [3] })
     assert.is(survivor.status.primary, false)
   }),
@@ -153,15 +153,15 @@ test(
   onOneNode(async (cluster) => {
     const replica = await cluster.open(1)
     await replica.ready()
-    assert.throws(() => replica.force({ voters: [] }), /replica.force: voters is empty/)
-    assert.throws(() => replica.force({ voters: [1, 1] }), /voters contains node 1 twice/)
-    assert.throws(() => replica.force({ missing: [0] }), /missing has the invalid node id 0/)
-    assert.throws(() => replica.force({ logOf: 1.5 }), /logOf has the invalid node id 1.5/)
+    assert.throws(() => replica.admin.force({ voters: [] }), /replica.admin.force: voters is empty/)
+    assert.throws(() => replica.admin.force({ voters: [1, 1] }), /voters contains node 1 twice/)
+    assert.throws(() => replica.admin.force({ missing: [0] }), /missing has the invalid node id 0/)
+    assert.throws(() => replica.admin.force({ logOf: 1.5 }), /logOf has the invalid node id 1.5/)
     cluster.network.crashNode(1)
     await replica.once('down')
-    assert.throws(() => replica.force({}), /No quorum: the local daemon is down/)
+    assert.throws(() => replica.admin.force({}), /No quorum: the local daemon is down/)
     await replica.close()
-    assert.throws(() => replica.force({}), /was closed/)
+    assert.throws(() => replica.admin.force({}), /was closed/)
   }),
 )
 
@@ -171,7 +171,7 @@ test(
     const replicas = (await cluster.openAll()) as Three
     const [first, second] = replicas
     await splitByForce(cluster, replicas)
-    second.force({ missing: [1, 3], voters: [2] })
+    second.admin.force({ missing: [1, 3], voters: [2] })
     await waitUntil(() => isIn(second.status, [2]), 'node 2 is forced')
     cluster.network.heal()
     await waitUntil(
@@ -179,7 +179,7 @@ test(
       'all have met',
     )
     assert.equal([await first.submit.add(1), await second.submit.add(1)], [2, 102])
-    first.force({ logOf: 1 })
+    first.admin.force({ logOf: 1 })
     await waitUntil(() => replicas.every(({ status }) => isIn(status, [1])), 'all follow node 1')
     assert.is(await second.submit.add(1), 3)
     for (const { status } of replicas) assert.is(status.conflict, null)

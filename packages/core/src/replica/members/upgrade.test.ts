@@ -224,7 +224,7 @@ test('across a migrate, each version is served only while the group runs it', as
     ({ key, before }) => late.push([key, before]),
   )
   const { last } = replica.history
-  assert.ok((await replica.capture()).start.index >= last)
+  assert.ok((await replica.admin.capture()).start.index >= last)
 
   const inFlight = await group.finish(() => rejection(previous.submit.add(5)))
   assert.match(

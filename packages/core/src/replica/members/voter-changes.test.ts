@@ -1,4 +1,4 @@
-// `replica.changeVoters`. The rules of the protocol have their tests in protocol/round/change.test.ts.
+// `replica.admin.changeVoters`. The rules of the protocol have their tests in protocol/round/change.test.ts.
 
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
@@ -39,7 +39,7 @@ test(
       const events: unknown[] = []
       second.on('voters', ({ voters }) => events.push([voters.nodeids, voters.next]))
       second.on('no-quorum', (event) => events.push(event))
-      const [plan] = await Promise.all([first.changeVoters({ add: [2] }), second.submit.add(1)])
+      const [plan] = await Promise.all([first.admin.changeVoters({ add: [2] }), second.submit.add(1)])
       assert.equal(plan, { from: [1], to: [1, 2], waitingFor: [] })
       assert.is(await second.submit.add(1), 2)
       assert.equal(events, [
@@ -57,12 +57,12 @@ test(
   onCluster(async (cluster) => {
     const [first, second, , fourth] = await openWith(cluster, [1, 2, 3])
     await Promise.all([
-      first.changeVoters({ add: [4] }),
-      second.changeVoters({ add: [5] }),
-      second.changeVoters({ remove: [2] }),
+      first.admin.changeVoters({ add: [4] }),
+      second.admin.changeVoters({ add: [5] }),
+      second.admin.changeVoters({ remove: [2] }),
     ])
     const to = [1, 3, 4, 5]
-    assert.equal(await fourth.changeVoters({ add: [4], remove: [2] }), { from: to, to, waitingFor: [] })
+    assert.equal(await fourth.admin.changeVoters({ add: [4], remove: [2] }), { from: to, to, waitingFor: [] })
   }, five),
 )
 
@@ -83,11 +83,11 @@ test(
       [{ add: [0] }, 'BadOption', /invalid node id 0/],
     ] as const)
       for (const dryRun of [true, false]) {
-        const error = await first.changeVoters({ ...change, dryRun }).catch((error) => error)
+        const error = await first.admin.changeVoters({ ...change, dryRun }).catch((error) => error)
         assert.is(error.code, code)
         assert.match(error.message, reason)
       }
-    const plan = await first.changeVoters({ remove: [3], dryRun: true })
+    const plan = await first.admin.changeVoters({ remove: [3], dryRun: true })
     assert.equal(
       [plan.to, votersAt(first)],
       [
@@ -124,9 +124,9 @@ test(
       const { storage, release } = heldStorage()
       const second = await cluster.open(2, { voters: [1], storage })
       await waitUntil(() => first.status.members.length === 2, 'node 2 is a member')
-      assert.equal((await first.changeVoters({ add: [2], dryRun: true })).waitingFor, [2])
+      assert.equal((await first.admin.changeVoters({ add: [2], dryRun: true })).waitingFor, [2])
       assert.is(
-        await failureOf(first.changeVoters({ add: [2], deadlineMs: 50 })),
+        await failureOf(first.admin.changeVoters({ add: [2], deadlineMs: 50 })),
         'DeadlineExceeded unapplied',
       )
       assert.is(await first.submit.add(1), 2)
@@ -134,7 +134,7 @@ test(
       await waitUntil(() => first.status.upToDate.length === 2, 'node 2 has caught up')
       await second.submit.add(1)
       assert.equal(first.status.voters, { nodeids: [1], policy: 'majority' })
-      await first.changeVoters({ add: [2] })
+      await first.admin.changeVoters({ add: [2] })
       assert.equal(votersAt(first), [1, 2])
     },
     [1, 2],
@@ -150,7 +150,7 @@ test(
       const { storage, release } = heldStorage()
       await cluster.open(2, { voters: [1], storage })
       await waitUntil(() => first.status.members.length === 2, 'node 2 is a member')
-      const failure = failureOf(first.changeVoters({ add: [2] }))
+      const failure = failureOf(first.admin.changeVoters({ add: [2] }))
       await first.submit.add(1)
       await first.close()
       assert.is(await failure, 'Closed unapplied')
@@ -171,7 +171,7 @@ test(
     }))
     await first.submit.add(1)
     await first.close()
-    await others[0].changeVoters({ add: [4, 5] })
+    await others[0].admin.changeVoters({ add: [4, 5] })
     await others[0].submit.add(10)
     await Promise.all(others.map((replica) => replica.close()))
 
@@ -191,14 +191,14 @@ test(
   'a removed node that is cut off does not recommend force, and can be added again',
   onCluster(async (cluster) => {
     const [first, , third] = await openWith(cluster, [1, 2, 3])
-    await third.changeVoters({ remove: [3] })
+    await third.admin.changeVoters({ remove: [3] })
     cluster.network.partition([[1, 2], [3]])
     await first.submit.add(1)
     await waitUntil(() => third.status.obstacle !== null, 'node 3 knows why it waits')
     assert.not.match(describeObstacle(third.status.obstacle as never), 'force')
     cluster.network.heal()
     await third.ready()
-    await third.changeVoters({ add: [3] })
+    await third.admin.changeVoters({ add: [3] })
     assert.equal([third.status.role, third.state.value], ['voter', 1])
   }),
 )
@@ -210,11 +210,11 @@ test(
     await waitUntil(() => first.status.upToDate.length === 3, 'all have acked')
     for (const order of [{ voters: [1] }, { missing: [3], voters: [1, 2] }])
       assert.throws(
-        () => first.force(order),
+        () => first.admin.force(order),
         ({ code }: { code: string }) => code === 'Rejected',
       )
     // A majority that hangs is still in the view.
-    first.force({ missing: [2, 3], voters: [1] })
+    first.admin.force({ missing: [2, 3], voters: [1] })
     await waitUntil(() => votersAt(first).length === 1, 'the order is carried out')
   }),
 )

@@ -1,4 +1,4 @@
-// `replica.changeVoters`. This file checks a change, and orders it again until it is done. The engine waits for the
+// `replica.admin.changeVoters`. This file checks a change, and orders it again until it is done. The engine waits for the
 // new voters to catch up, and runs the rounds (protocol/round/change.ts).
 
 import { inspect } from 'node:util'
@@ -14,7 +14,7 @@ import { copyOf, givenUp } from '../calls/call-errors.ts'
 import { type CallOptions, checkCallOptions, onGiveUp, throwIfAborted } from '../calls/call-options.ts'
 import { nodes } from '../reports/describe.ts'
 
-/** Options of `replica.changeVoters`. */
+/** Options of `replica.admin.changeVoters`. */
 export interface ChangeVotersOptions extends CallOptions {
   /** Ids of the nodes that vote after the change. Nodes that already vote are ignored. */
   readonly add?: readonly number[] | undefined
@@ -24,7 +24,7 @@ export interface ChangeVotersOptions extends CallOptions {
   readonly dryRun?: boolean | undefined
 }
 
-/** The result of `replica.changeVoters`. All lists are ascending. */
+/** The result of `replica.admin.changeVoters`. All lists are ascending. */
 export interface VoterPlan {
   /** The voters before the change. */
   readonly from: readonly number[]
@@ -166,12 +166,13 @@ export class VoterChanges {
 }
 
 function checkWish({ add, remove }: Wish, dryRun: boolean): void {
-  failOnProblem('replica.changeVoters: add ', nodeidsProblem(add))
-  failOnProblem('replica.changeVoters: remove ', nodeidsProblem(remove))
+  failOnProblem('replica.admin.changeVoters: add ', nodeidsProblem(add))
+  failOnProblem('replica.admin.changeVoters: remove ', nodeidsProblem(remove))
   const both = add.find((nodeid) => remove.includes(nodeid))
-  if (both !== undefined) badOption(`replica.changeVoters: node ${both} cannot be both added and removed`)
+  if (both !== undefined)
+    badOption(`replica.admin.changeVoters: node ${both} cannot be both added and removed`)
   if (typeof dryRun !== 'boolean')
-    badOption(`replica.changeVoters: dryRun must be true or false (got ${inspect(dryRun)})`)
+    badOption(`replica.admin.changeVoters: dryRun must be true or false (got ${inspect(dryRun)})`)
 }
 
 /** Returns why a change cannot succeed even after all members have caught up; `null` if it can (R5.39). */

@@ -102,7 +102,7 @@ function checkLimits(limits: ReplicaLimits, machine: Machine, voters: number): v
  */
 const fixedLimits = ['chunkBytesMax', 'chunksInFlightMax'] as const
 
-/** Changes for `replica.tune`. Bounds that are left out do not change. `undefined` restores the value at opening. */
+/** Changes for `replica.admin.tune`. Bounds that are left out do not change. `undefined` restores the value at opening. */
 export interface Tunables {
   readonly limits?: Changes<Omit<ReplicaLimits, (typeof fixedLimits)[number]>> | undefined
   readonly timeouts?: Changes<ReplicaTimeouts> | undefined
@@ -111,7 +111,7 @@ export interface Tunables {
 const tunableNames = namesOf<Tunables>({ limits: true, timeouts: true })
 
 /**
- * Returns the bounds after a call of `replica.tune`.
+ * Returns the bounds after a call of `replica.admin.tune`.
  *
  * @param opened the bounds with which the replica was opened
  */
@@ -123,8 +123,8 @@ export function tuneBounds(
   opened: ReplicaBounds,
 ): ReplicaBounds {
   if (typeof changes !== 'object' || changes === null)
-    badOption(`replica.tune needs an object with limits or timeouts (got ${inspect(changes)})`)
-  failOnProblem('replica.tune: ', unknownName(Object.keys(changes), tunableNames, 'option '))
+    badOption(`replica.admin.tune needs an object with limits or timeouts (got ${inspect(changes)})`)
+  failOnProblem('replica.admin.tune: ', unknownName(Object.keys(changes), tunableNames, 'option '))
   const tuned = changeBounds(changes, machine, voters, current, opened)
   const fixed = fixedLimits.find((name) => tuned.limits[name] !== current.limits[name])
   if (fixed !== undefined)

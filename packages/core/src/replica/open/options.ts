@@ -1,4 +1,4 @@
-// Checks the options of openReplica and the argument of replica.force, and fills in their defaults.
+// Checks the options of openReplica and the argument of replica.admin.force, and fills in their defaults.
 
 import { inspect } from 'node:util'
 import {
@@ -40,7 +40,7 @@ export interface ReplicaOptions<M extends Machine = Machine> {
    * Ids of the nodes that vote in a new group, including those that are not running. Give every node the same list.
    * Default: the nodes in the cluster's configuration, if the transport knows them.
    *
-   * A group that exists keeps its own voters, which `replica.changeVoters` changes. A replica warns (`voters-differ`)
+   * A group that exists keeps its own voters, which `replica.admin.changeVoters` changes. A replica warns (`voters-differ`)
    * if its list differs. Keep the list up to date: a replica that has lost its data relies on it (R5.41).
    */
   readonly voters?: readonly number[] | undefined
@@ -239,7 +239,7 @@ function checkPorts(options: ReplicaOptions): void {
 }
 
 /**
- * An operator's order to a group that cannot recover automatically. See `replica.force`. The empty order `{}` says that
+ * An operator's order to a group that cannot recover automatically. See `replica.admin.force`. The empty order `{}` says that
  * no voter is missing.
  */
 export interface ForceOrder {
@@ -258,12 +258,12 @@ const orderNames = namesOf<ForceOrder>({ missing: true, logOf: true, voters: tru
 
 export function completeForce(order: ForceOrder, { policy }: VoterSet): Force {
   if (typeof order !== 'object' || order === null)
-    badOption(`replica.force needs an order, such as { missing: [3] } or {} (got ${inspect(order)})`)
-  failOnProblem('replica.force: ', unknownName(Object.keys(order), orderNames, 'option '))
+    badOption(`replica.admin.force needs an order, such as { missing: [3] } or {} (got ${inspect(order)})`)
+  failOnProblem('replica.admin.force: ', unknownName(Object.keys(order), orderNames, 'option '))
   const { missing = [], logOf, voters } = order
-  failOnProblem('replica.force: missing ', nodeidsProblem(missing))
-  if (logOf !== undefined) failOnProblem('replica.force: logOf ', nodeidsProblem([logOf]))
+  failOnProblem('replica.admin.force: missing ', nodeidsProblem(missing))
+  if (logOf !== undefined) failOnProblem('replica.admin.force: logOf ', nodeidsProblem([logOf]))
   if (voters === undefined) return { missing, logOf: logOf ?? null, voters: null }
-  failOnProblem('replica.force: voters ', nodeListProblem(voters))
+  failOnProblem('replica.admin.force: voters ', nodeListProblem(voters))
   return { missing, logOf: logOf ?? null, voters: { nodeids: [...voters].sort((a, b) => a - b), policy } }
 }

@@ -1,4 +1,4 @@
-// `replica.tune`: when changed limits and timeouts take effect, and which changes are refused.
+// `replica.admin.tune`: when changed limits and timeouts take effect, and which changes are refused.
 
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
@@ -27,9 +27,9 @@ test(
   'a new batchCommandsMax applies from the next batch',
   alone(async (replica) => {
     assert.is(await entriesOfTen(replica), 1)
-    replica.tune({ limits: { batchCommandsMax: 2 } })
+    replica.admin.tune({ limits: { batchCommandsMax: 2 } })
     assert.is(await entriesOfTen(replica), 5)
-    replica.tune({ limits: { batchCommandsMax: undefined } })
+    replica.admin.tune({ limits: { batchCommandsMax: undefined } })
     assert.is(await entriesOfTen(replica), 1)
   }),
 )
@@ -41,9 +41,9 @@ test(
     cluster.network.partition([[1], [2, 3]])
     const responses = Array.from({ length: 5 }, () => replica.submit.add(1))
     assert.is(replica.status.pending.waiting, 3)
-    replica.tune({ limits: { openCommandsMax: 4 } })
+    replica.admin.tune({ limits: { openCommandsMax: 4 } })
     assert.is(replica.status.pending.waiting, 1)
-    replica.tune({ limits: { openCommandsMax: 1 } })
+    replica.admin.tune({ limits: { openCommandsMax: 1 } })
     assert.is(replica.status.pending.waiting, 1)
     cluster.network.heal()
     assert.equal(await Promise.all(responses), [1, 2, 3, 4, 5])
@@ -57,7 +57,7 @@ test(
     cluster.network.partition([[1], [2, 3]])
     await waitUntil(() => !replica.status.primary, 'node 1 knows that it is alone')
     const read = failureOf(replica.read((state) => state.value))
-    replica.tune({ timeouts: { noQuorumMs: 1 } })
+    replica.admin.tune({ timeouts: { noQuorumMs: 1 } })
     assert.is(await read, 'NoQuorum')
   }),
 )
@@ -65,7 +65,7 @@ test(
 test('a batch always fits into one message of the transport', async () => {
   const transport = new MemoryNetwork({ nodes: [1], messageBytesMax: 10_000 }).node(1)
   const replica = await openReplica({ machine: counter, group: 'small', transport, voters: [1] })
-  replica.tune({ limits: { batchBytesMax: 1_000_000 } })
+  replica.admin.tune({ limits: { batchBytesMax: 1_000_000 } })
   const names = Array.from({ length: 40 }, (_, i) => `${i}`.repeat(400))
   await Promise.all(names.map((name) => replica.submit.register(name)))
   assert.equal(replica.state.names, names)
@@ -76,7 +76,7 @@ test(
   'a lower unreadEventsMax applies to open streams of events',
   alone(async (replica) => {
     const events = replica.events()
-    replica.tune({ limits: { unreadEventsMax: 1 } })
+    replica.admin.tune({ limits: { unreadEventsMax: 1 } })
     for (const name of ['a', 'b']) await replica.submit.register(name)
     await events.next()
     assert.match(String(await events.next().catch(String)), /1 events were not read in time/)
@@ -90,16 +90,16 @@ test(
     replica.on('tuned', ({ changed, limits, timeouts }) =>
       published.push([changed, limits.batchCommandsMax, timeouts.tickMs]),
     )
-    replica.tune({ limits: { batchCommandsMax: 7 }, timeouts: { tickMs: 200 } })
-    replica.tune({ limits: { batchCommandsMax: 7 } })
-    replica.tune({ limits: { batchCommandsMax: undefined } })
-    replica.tune({})
+    replica.admin.tune({ limits: { batchCommandsMax: 7 }, timeouts: { tickMs: 200 } })
+    replica.admin.tune({ limits: { batchCommandsMax: 7 } })
+    replica.admin.tune({ limits: { batchCommandsMax: undefined } })
+    replica.admin.tune({})
     await replica.submit.add(1)
     assert.equal(published, [
       [['limits.batchCommandsMax', 'timeouts.tickMs'], 7, 200],
       [['limits.batchCommandsMax'], 512, 200],
     ])
-    assert.is(replica.bounds.timeouts.tickMs, 200)
+    assert.is(replica.admin.bounds.timeouts.tickMs, 200)
   }),
 )
 
@@ -141,14 +141,14 @@ for (const [what, changes, message] of refusals) {
   test(
     `tune refuses ${what} and changes nothing`,
     alone((replica) => {
-      const before = replica.bounds
+      const before = replica.admin.bounds
       const both = { timeouts: { stallMs: 7 }, ...(changes as Tunables) }
       const given = changes === null ? changes : both
       assert.throws(
-        () => replica.tune(given as Tunables),
+        () => replica.admin.tune(given as Tunables),
         (error: QuorateError) => error.code === 'BadOption' && message.test(error.message),
       )
-      assert.equal(replica.bounds, before)
+      assert.equal(replica.admin.bounds, before)
     }),
   )
 }
@@ -157,9 +157,11 @@ test(
   'limits that depend on each other can be raised together',
   alone((replica) => {
     const openBytesMax = 2 ** 30
-    assert.throws(() => replica.tune({ limits: { openBytesMax } }), /queuedBytesMax must be at least/)
-    replica.tune({ limits: { openBytesMax, queuedBytesMax: openBytesMax, backlogBytesMax: openBytesMax } })
-    assert.is(replica.bounds.limits.openBytesMax, openBytesMax)
+    assert.throws(() => replica.admin.tune({ limits: { openBytesMax } }), /queuedBytesMax must be at least/)
+    replica.admin.tune({
+      limits: { openBytesMax, queuedBytesMax: openBytesMax, backlogBytesMax: openBytesMax },
+    })
+    assert.is(replica.admin.bounds.limits.openBytesMax, openBytesMax)
   }),
 )
 
@@ -168,7 +170,7 @@ test(
   alone(async (replica) => {
     await replica.close()
     assert.throws(
-      () => replica.tune({ limits: { batchCommandsMax: 1 } }),
+      () => replica.admin.tune({ limits: { batchCommandsMax: 1 } }),
       (error: QuorateError) => error.code === 'Closed',
     )
   }),
@@ -181,12 +183,12 @@ test('a reducer that calls tune fails, and its error suggests ctx.emit', async (
     initial: () => ({}),
     reducers: {
       tune() {
-        replica.tune({ limits: { batchCommandsMax: 1 } })
+        replica.admin.tune({ limits: { batchCommandsMax: 1 } })
       },
     },
   })
   const transport = new MemoryNetwork({ nodes: [1] }).node(1)
-  const replica: { tune(changes: Tunables): void; close(): Promise<void> } = await openReplica({
+  const replica: { admin: { tune(changes: Tunables): void }; close(): Promise<void> } = await openReplica({
     machine,
     group: 'tuner',
     transport,
@@ -195,7 +197,7 @@ test('a reducer that calls tune fails, and its error suggests ctx.emit', async (
   const { submit } = replica as unknown as { submit: { tune(): Promise<void> } }
   const error = await submit.tune().catch((thrown: unknown) => thrown)
   assert.instance(error, QuorateError)
-  assert.match(String(error), /replica\.tune in a reducer .* Emit an event with ctx\.emit/)
+  assert.match(String(error), /replica\.admin\.tune in a reducer .* Emit an event with ctx\.emit/)
   await replica.close()
 })
 

@@ -170,10 +170,10 @@ export function describeObstacle(obstacle: Obstacle, cli?: string): string {
     obstacle,
     cli === undefined
       ? {
-          force: 'replica.force',
-          acceptLoss: 'replica.force({})',
-          fenced: (nodeid) => `replica.reportFenced(${nodeid})`,
-          choose: (nodeid) => `replica.force({ logOf: ${nodeid} })`,
+          force: 'replica.admin.force',
+          acceptLoss: 'replica.admin.force({})',
+          fenced: (nodeid) => `replica.admin.reportFenced(${nodeid})`,
+          choose: (nodeid) => `replica.admin.force({ logOf: ${nodeid} })`,
           fencedHost: (nodeid) => `reportFenced(${nodeid}) of each replica`,
         }
       : {

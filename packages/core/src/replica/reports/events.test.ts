@@ -66,7 +66,7 @@ test(
     const published: unknown[] = []
     for (const name of [...names, 'view', 'tuned'] as const)
       replica.on(name, (event) => published.push(event))
-    replica.tune({ limits: { batchCommandsMax: 7 } })
+    replica.admin.tune({ limits: { batchCommandsMax: 7 } })
     cluster.network.partition([[1], [2, 3]])
     await replica.once('no-quorum')
     cluster.network.heal()
@@ -289,7 +289,7 @@ test(
     const note = (message: unknown) => published.push(message)
     const warning = channel('quorate:warning')
     warning.subscribe(note)
-    replica.reportFenced(2)
+    replica.admin.reportFenced(2)
     warning.unsubscribe(note)
     assert.equal(published, [{ group: 'test', nodeid: 1, notice: 'fencing-rejected', fenced: 2 }])
   }),
@@ -298,18 +298,18 @@ test(
 const described: readonly (readonly [Obstacle, RegExp])[] = [
   [
     { reason: 'no-quorum', missing: [2] },
-    /^node 2 is missing, or this node is cut off from it: .* restore the network\. .* replica\.force$/,
+    /^node 2 is missing, or this node is cut off from it: .* restore the network\. .* replica\.admin\.force$/,
   ],
   [{ reason: 'no-quorum', missing: [] }, /quorum service reports no quorum: see corosync-quorumtool/],
   [
     { reason: 'bootstrap', missing: [2, 3] },
     /has not started, .* start nodes 2, 3, or restart them if they already run$/,
   ],
-  [{ reason: 'bootstrap', missing: [] }, /have no state, .* replica\.force/],
+  [{ reason: 'bootstrap', missing: [] }, /have no state, .* replica\.admin\.force/],
   [{ reason: 'ambiguous', index: 7, missing: [3] }, /at entry 7, .* start node 3\. .* name the log/],
   [
     { reason: 'ambiguous', index: 7, missing: [] },
-    /at entry 7, and no node can tell which is right: see replica\.force, and name/,
+    /at entry 7, and no node can tell which is right: see replica\.admin\.force, and name/,
   ],
   [{ reason: 'groups', nodeids: [1, 2] }, /two groups of the same name: back up both/],
   [{ reason: 'strangers', nodeids: [2, 3], data: 'both' }, /another group of the same name: back up both/],

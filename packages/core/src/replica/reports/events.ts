@@ -70,11 +70,11 @@ export interface ReplicaEventMap {
   readonly quorum: object
   /** Nothing can be committed here. `obstacle` says why; `null` if this replica does not know, or Corosync is down. */
   readonly 'no-quorum': { readonly obstacle: Obstacle | null }
-  /** The group has committed other voters (`replica.changeVoters`), or this replica takes part for the first time. */
+  /** The group has committed other voters (`replica.admin.changeVoters`), or this replica takes part for the first time. */
   readonly voters: { readonly voters: VoterSet }
   /** The leader has changed. `leader` is `null` if nobody leads, or if this replica does not know. */
   readonly leader: { readonly leader: Leader | null }
-  /** This replica has started to drain: see `replica.drain`. `until` is `null` if it was resumed instead. */
+  /** This replica has started to drain: see `replica.admin.drain`. `until` is `null` if it was resumed instead. */
   readonly drain: { readonly until: DrainEnd | null }
   /** `replica.metadata.records` has changed. */
   readonly metadata: object
@@ -116,7 +116,7 @@ export interface ReplicaEventMap {
    * `QUORATE_SLOW_DISK`.
    */
   readonly warning: Warning
-  /** `replica.tune` has changed bounds. `changed` has their names, such as `limits.batchCommandsMax`. */
+  /** `replica.admin.tune` has changed bounds. `changed` has their names, such as `limits.batchCommandsMax`. */
   readonly tuned: ReplicaBounds & { readonly changed: readonly string[] }
   /**
    * This replica's state was equal to that of a majority of the voters at entry `after`, and differs at entry `index`.

@@ -78,7 +78,7 @@ test(
     cluster.network.partition([[1], [2, 3]])
     await second?.submit.add(100)
     await waitUntil(() => survivor?.status.primary === false, 'node 1 is alone')
-    survivor?.force({ missing: [2, 3], voters: [1] })
+    survivor?.admin.force({ missing: [2, 3], voters: [1] })
     await survivor?.submit.add(10)
     ok(batches.length > 0 && batches.every(({ restarted }) => !restarted))
     cluster.network.heal()

@@ -1,4 +1,4 @@
-// `replica.inspect`: the end of a replica's log, including the entries that are not committed yet.
+// `replica.admin.inspect`: the end of a replica's log, including the entries that are not committed yet.
 
 import { commandsOf } from '../../machine/run/commands.ts'
 import type { EntryBody, Index } from '../../model/entry.ts'
@@ -19,7 +19,7 @@ export interface InspectedEntry {
   readonly commands: readonly { readonly name: string; readonly input: unknown }[]
 }
 
-/** The result of `replica.inspect`. */
+/** The result of `replica.admin.inspect`. */
 export interface Inspection {
   /** The last entries in memory, oldest first. */
   readonly entries: readonly InspectedEntry[]

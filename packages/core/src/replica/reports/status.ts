@@ -30,7 +30,7 @@ export interface ReplicaStatus {
   readonly upToDate: readonly number[]
   /** Random id of the group. A restored backup gets a new one. `null` while this replica belongs to no group. */
   readonly groupId: number | null
-  /** Changes each time `replica.force` takes effect. `null` while this replica belongs to no group. */
+  /** Changes each time `replica.admin.force` takes effect. `null` while this replica belongs to no group. */
   readonly generation: string | null
   /** Processes in the view, sorted by node id. Empty while the local daemon is down. */
   readonly members: readonly Member[]
@@ -43,11 +43,11 @@ export interface ReplicaStatus {
   readonly primary: boolean
   /** The group's leader (see `whileLeading`). `null` if there is none, or if this replica does not know it. */
   readonly leader: Leader | null
-  /** True from `replica.holdUpgrades` until `replica.releaseUpgrades`. */
+  /** True from `replica.admin.holdUpgrades` until `replica.admin.releaseUpgrades`. */
   readonly isUpgradeHeld: boolean
   /** When the drain of this replica ends; `null` if it is not draining. The event `drain` reports changes. */
   readonly drainingUntil: DrainEnd | null
-  /** The nodes that are draining, sorted by node id: see `replica.drain`. */
+  /** The nodes that are draining, sorted by node id: see `replica.admin.drain`. */
   readonly drains: readonly NodeDrain[]
   /**
    * How long the group is unavailable when a host dies, in milliseconds: the longest time that a voter in the view

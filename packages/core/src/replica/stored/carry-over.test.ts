@@ -26,7 +26,9 @@ test('after an edit, a setting takes the new default, unless somebody has set a 
   const edited = createMachine(z.int().max(9).default(5))
   const reported: string[] = []
   const replicated = new ReplicatedState(edited)
-  replicated.restore(await carryOver(edited, await replica.capture(), ({ name }) => reported.push(name)))
+  replicated.restore(
+    await carryOver(edited, await replica.admin.capture(), ({ name }) => reported.push(name)),
+  )
   equal(
     [replicated.state.part.settings, reported],
     [{ kept: 1, rejected: 5, untouched: 5 }, ['part.rejected']],

@@ -153,12 +153,12 @@ test('empty nodes get the accepted history, also if a snapshot has results of th
   const group = new Group([1, 2, 3])
   const replicas = await group.sellThree()
   const [first] = replicas
-  first.tune({ timeouts: { snapshotMs: 1 } })
+  first.admin.tune({ timeouts: { snapshotMs: 1 } })
   await waitUntil(
     () => first.status.stored?.snapshot === first.status.applied,
     'the snapshot has three seats',
   )
-  first.tune({ timeouts: { snapshotMs: undefined } })
+  first.admin.tune({ timeouts: { snapshotMs: undefined } })
   await first.submit.buy()
   await Promise.all(replicas.map((replica) => replica.close()))
   const reopened = await Promise.all([
@@ -168,7 +168,7 @@ test('empty nodes get the accepted history, also if a snapshot has results of th
 
   const [chosen] = reopened
   await waitUntil(() => chosen.status.obstacle?.reason === 'lost-data', 'the group waits for its operator')
-  chosen.force({})
+  chosen.admin.force({})
   await Promise.all(reopened.map((replica) => replica.ready()))
 
   assert.equal(

@@ -246,11 +246,13 @@ test('health checks and unknown tokens leave the open reads to identities', asyn
   const kinds = [{ url: '/healthz' }, { url: '/queries/admin/time', headers: { authorization: 'Bearer x' } }]
   for (const request of kinds) {
     let readsMax = 0
-    for (const name of ['probe', 'barrier'] as const)
-      mock.method(replica, name, function (this: typeof replica, ...options: []) {
+    const countReads = (name: string) =>
+      function (this: object, ...options: []) {
         readsMax = Math.max(readsMax, replica.status.pending.reads)
         return Object.getPrototypeOf(this)[name].apply(this, options)
-      })
+      }
+    mock.method(replica.admin, 'probe', countReads('probe'))
+    mock.method(replica, 'barrier', countReads('barrier'))
     const responses = await Promise.all(Array.from({ length: 200 }, () => app.inject(request)))
     mock.restoreAll()
     equal(new Set(responses.map(({ statusCode }) => statusCode)), new Set([request.headers ? 401 : 200]))

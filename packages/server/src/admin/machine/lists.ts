@@ -52,7 +52,7 @@ function* findByIndex(table: AnyTable, index: string, search: string): Iterable<
 
 /** Returns the timers whose key contains `search`, the next one first. */
 export const listTimers = (replica: Replica, search: Search): MachineList<TimerInfo> =>
-  listPending(replica.timers(), search, ({ key, dueMs, cron, call: { name, input } }) => ({
+  listPending(replica.admin.timers(), search, ({ key, dueMs, cron, call: { name, input } }) => ({
     key,
     name,
     input: asJson(input, lengthMax),
@@ -62,16 +62,20 @@ export const listTimers = (replica: Replica, search: Search): MachineList<TimerI
 
 /** Returns the effects whose key contains `search`, the oldest first. */
 export const listEffects = (replica: Replica, search: Search): MachineList<EffectInfo> =>
-  listPending(replica.effects(), search, ({ key, call, labels, attempt, nodeid, dueMs, lastError }) => ({
-    key,
-    name: call.name,
-    input: asJson(call.input, lengthMax),
-    labels: [...labels],
-    attempt,
-    node: nodeid,
-    dueMs,
-    lastError,
-  }))
+  listPending(
+    replica.admin.effects(),
+    search,
+    ({ key, call, labels, attempt, nodeid, dueMs, lastError }) => ({
+      key,
+      name: call.name,
+      input: asJson(call.input, lengthMax),
+      labels: [...labels],
+      attempt,
+      node: nodeid,
+      dueMs,
+      lastError,
+    }),
+  )
 
 function listPending<Pending extends { readonly key: string; readonly bytes: number }, Item>(
   all: Iterable<Pending>,

@@ -88,7 +88,7 @@ async function expectHealth(hosts: Hosts): Promise<void> {
   await Promise.all(replicas.map((replica) => replica.ready({ deadlineMs: hangMs })))
   // The autopilot of a service does this.
   if (hosts.policy === 'majority')
-    await hosts.replica(1).changeVoters({ add: hosts.nodeids, deadlineMs: hangMs })
+    await hosts.replica(1).admin.changeVoters({ add: hosts.nodeids, deadlineMs: hangMs })
   for (const replica of replicas) {
     is(await replica.read(({ value }) => value), hosts.confirmed)
     equal(replica.status.voters.nodeids, hosts.nodeids)

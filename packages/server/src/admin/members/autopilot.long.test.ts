@@ -123,7 +123,7 @@ test('a node that was removed by command stays a standby, until it is added or i
 test('the drain of a node ends when it has stopped and left the node list', async () => {
   await using group = await Group.open([1, 2, 3])
   const { replica } = group.node(1)
-  for (const nodeid of [2, 3]) await replica.drain({ nodeid, wait: false })
+  for (const nodeid of [2, 3]) await replica.admin.drain({ nodeid, wait: false })
   await group.stop(3)
   await group.list([1, 2], [1, 2])
   await waitUntil(() => replica.status.drains.length === 1)

@@ -117,7 +117,7 @@ export class Autopilot {
       'info',
       `Changing the voters from ${voters.join(', ')} to ${to.join(', ')}, because ${reason}`,
     )
-    await replica.changeVoters({ add, remove, deadlineMs, signal })
+    await replica.admin.changeVoters({ add, remove, deadlineMs, signal })
   }
 
   /** A node that drained before it stopped is expected back, and work waits for it. That ends with its removal. */
@@ -126,7 +126,7 @@ export class Autopilot {
     const { drains, members } = replica.status
     const remaining = [...listed, ...members.map(({ nodeid }) => nodeid)]
     for (const { nodeid } of drains)
-      if (!remaining.includes(nodeid)) await replica.resume({ nodeid, deadlineMs })
+      if (!remaining.includes(nodeid)) await replica.admin.resume({ nodeid, deadlineMs })
   }
 
   #report(error: Error): void {

@@ -49,7 +49,7 @@ export const drainCommands = {
     async run({ node: nodeid }, call) {
       const { node } = call
       await readKnown(node, nodeid)
-      await node.replica.drain({ nodeid, wait: false, ...once(call) })
+      await node.replica.admin.drain({ nodeid, wait: false, ...once(call) })
       return showDrain(node, nodeid)
     },
   }),
@@ -62,7 +62,7 @@ export const drainCommands = {
     async run({ node: nodeid }, call) {
       const { node } = call
       await readKnown(node, nodeid)
-      await node.replica.resume({ nodeid, ...once(call) })
+      await node.replica.admin.resume({ nodeid, ...once(call) })
       return showDrain(node, nodeid)
     },
   }),
@@ -95,7 +95,7 @@ export async function drainBeforeStop(
     logged = text
   }, logEveryMs)
   try {
-    await replica.drain({ until: 'restart', deadlineMs: timeoutMs, signal: hurry })
+    await replica.admin.drain({ until: 'restart', deadlineMs: timeoutMs, signal: hurry })
   } catch (error) {
     if (!(error instanceof QuorateError && ['DeadlineExceeded', 'Aborted'].includes(error.code))) throw error
     const why = hurry?.aborted

@@ -71,7 +71,7 @@ export async function reportFenced(
     isRejected ||= notice === 'fencing-rejected'
   })
   try {
-    replica.reportFenced(node, atMs)
+    replica.admin.reportFenced(node, atMs)
     await setImmediate()
   } finally {
     stopListening()

@@ -7,7 +7,7 @@ import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import type { RequestError } from '../../errors.ts'
 import { logQuorum } from '../status/operator-messages.ts'
-import { force } from './force.ts'
+import { type ForcedReplica, force } from './force.ts'
 
 const counter = defineMachine({
   name: 'counter',
@@ -87,8 +87,10 @@ test('an order that has taken effect succeeds, even if the group cannot commit y
   const replica = {
     status,
     on: () => () => {},
-    force() {
-      replica.status = { ...status, generation: 'another' }
+    admin: {
+      force() {
+        replica.status = { ...status, generation: 'another' }
+      },
     },
   }
   is((await force(replica, { missing: [2, 3], voters: [1] }, 10)).primary, false)
@@ -116,25 +118,27 @@ test('an order succeeds if it follows an ordinary epoch whose event comes late',
       events.on(name, listener)
       return () => {}
     },
-    force() {
-      events.emit('quorum')
-      setImmediate(() => {
-        replica.status = { ...replica.status, primary: true, generation: 'another' }
+    admin: {
+      force() {
         events.emit('quorum')
-      })
+        setImmediate(() => {
+          replica.status = { ...replica.status, primary: true, generation: 'another' }
+          events.emit('quorum')
+        })
+      },
     },
   }
   const order = { missing: [2, 3], voters: [1] }
-  is((await force(replica as Pick<Replica, 'on' | 'force' | 'status'>, order, 60_000)).primary, true)
+  is((await force(replica as ForcedReplica, order, 60_000)).primary, true)
 })
 
 test('an order that is never carried out fails at its deadline, even if the group already has the voters that it lists', async (context) => {
   await rejection(context, { missing: [2, 3], voters: [1] })
   const { survivor } = context
-  const replica: Pick<Replica, 'on' | 'force' | 'status'> = {
+  const replica: ForcedReplica = {
     status: { ...survivor.status, primary: false },
     on: (name, listener) => survivor.on(name, listener),
-    force: () => {},
+    admin: { force: () => {} },
   }
   const error = await force(replica, { voters: [1] }, 10).catch((error) => error)
   equal([error.status, error.code], [504, 'undecided'])
@@ -142,7 +146,7 @@ test('an order that is never carried out fails at its deadline, even if the grou
 
 test('an order can succeed even if an earlier round fails while the order waits', async ({ survivor }) => {
   const order = { missing: [2, 3], voters: [1] }
-  const replica: Pick<Replica, 'on' | 'force' | 'status'> = {
+  const replica: ForcedReplica = {
     get status() {
       return survivor.status
     },
@@ -152,7 +156,7 @@ test('an order can succeed even if an earlier round fails while the order waits'
       if (name === 'no-quorum') setImmediate(hear, { obstacle: survivor.status.obstacle })
       return survivor.on(name, listener)
     },
-    force: () => void setTimeout(() => survivor.force(order), 20),
+    admin: { force: () => void setTimeout(() => survivor.admin.force(order), 20) },
   }
   const response = await force(replica, order, 60_000)
   equal(response.voters.nodeids, [1])
@@ -170,21 +174,19 @@ test('if the old obstacle is reported again, and a new view then clears it, the 
       listeners.set(name, listener)
       return () => {}
     },
-    force() {
-      listeners.get('no-quorum')?.({ obstacle: status.obstacle })
-      replica.status = { ...status, obstacle: null }
-      // The round takes longer than `forcedRoundMs`, after which `force` checks the obstacle again.
-      setTimeout(() => {
-        replica.status = { ...replica.status, generation: 'another' }
-        listeners.get('quorum')?.({})
-      }, 2_500)
+    admin: {
+      force() {
+        listeners.get('no-quorum')?.({ obstacle: status.obstacle })
+        replica.status = { ...status, obstacle: null }
+        // The round takes longer than `forcedRoundMs`, after which `force` checks the obstacle again.
+        setTimeout(() => {
+          replica.status = { ...replica.status, generation: 'another' }
+          listeners.get('quorum')?.({})
+        }, 2_500)
+      },
     },
   }
-  const response = await force(
-    replica as Pick<Replica, 'on' | 'force' | 'status'>,
-    { missing: [2, 3], voters: [1] },
-    60_000,
-  )
+  const response = await force(replica as ForcedReplica, { missing: [2, 3], voters: [1] }, 60_000)
   equal(response.members, status.members)
 })
 
@@ -245,7 +247,7 @@ logTest('each change is logged as one line that says what is missing and what to
   await untilLogged(4)
   // The replica also reports `no-quorum`, but that logs no further line.
   const lost = first.once('no-quorum')
-  first.tune({ timeouts: { noQuorumMs: 100 } })
+  first.admin.tune({ timeouts: { noQuorumMs: 100 } })
   network.crashNode(1)
   await untilLogged(5)
   await lost

@@ -82,10 +82,12 @@ const forcedRoundMs = 2_000
 /** An order, and whether the operator has confirmed that it is unusual. */
 type Order = ForceOrder & { readonly yes?: boolean | undefined }
 
-type ForcedReplica = Pick<Replica, 'on' | 'force' | 'status'>
+export interface ForcedReplica extends Pick<Replica, 'on' | 'status'> {
+  readonly admin: Pick<Replica['admin'], 'force'>
+}
 
 /**
- * Forces a group to continue; see `replica.force`. Returns its members and voters. `primary` is `false` if the order
+ * Forces a group to continue; see `replica.admin.force`. Returns its members and voters. `primary` is `false` if the order
  * has taken effect, but the group has no majority yet.
  *
  * @throws {RequestError} nothing is forced; says why
@@ -259,7 +261,7 @@ async function firstOutcome(
       )
       // In the same view, the replica does not report an unchanged obstacle again. So read the status at the deadline.
       after(deadlineMs, () => resolve(replica.status.obstacle ?? 'undecided'))
-      replica.force(order)
+      replica.admin.force(order)
     })
   } catch (error) {
     if (error instanceof QuorateError && error.code === 'BadOption')

@@ -29,7 +29,7 @@ test("a node learns the voters of services that its host does not run, and never
   })
 
   await second.replica.ready()
-  await second.replica.changeVoters({ remove: [3] })
+  await second.replica.admin.changeVoters({ remove: [3] })
   await waitUntil(() => listVoters() === '2,2')
   await third.close()
   await waitUntil(() => listVoters() === '2')

@@ -13,7 +13,7 @@ const defineCommand = (method: 'holdUpgrades' | 'releaseUpgrades', summary: stri
     result: upgrade,
     async run(_, call) {
       const { node } = call
-      await node.replica[method](once(call))
+      await node.replica.admin[method](once(call))
       return showUpgrade(node.replica)
     },
   })

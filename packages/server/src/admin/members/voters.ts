@@ -50,7 +50,8 @@ export async function changeVoters(
   { replica, deadlineMs }: Pick<ServiceNode, 'replica' | 'deadlineMs'>,
   { add = [], remove = [], dryRun = false }: Pick<ChangeVotersOptions, 'add' | 'remove' | 'dryRun'>,
 ): Promise<VotersResponse> {
-  const change = (dryRun: boolean) => replica.changeVoters({ add, remove, dryRun, deadlineMs }).catch(fail)
+  const change = (dryRun: boolean) =>
+    replica.admin.changeVoters({ add, remove, dryRun, deadlineMs }).catch(fail)
   const planned = await change(true)
   const isDone = !dryRun && planned.waitingFor.length === 0
   // The record comes first. Otherwise, the autopilot could add a removed node again immediately.
@@ -62,7 +63,7 @@ export async function changeVoters(
 
 function fail(error: unknown): never {
   if (!(error instanceof QuorateError)) throw error
-  const message = error.message.replace('replica.changeVoters: n', 'N')
+  const message = error.message.replace('replica.admin.changeVoters: n', 'N')
   if (error.code === 'Rejected') throw new RequestError(409, 'rejected', message)
   throw error.code === 'BadOption' ? new RequestError(400, 'bad-request', message) : error
 }

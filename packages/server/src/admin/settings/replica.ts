@@ -42,12 +42,14 @@ export const onlySettings = (replica: Replica): TunableReplica => ({
   get status() {
     return replica.status
   },
-  tune(changes) {
-    for (const kind of boundKinds) {
-      const names = Object.keys(descriptions[kind])
-      if (Object.keys(changes[kind] ?? {}).some((name) => !names.includes(name)))
-        throw new Error(`There is no such setting. The ${kind} are ${names.join(', ')}`)
-    }
-    replica.tune(changes)
+  admin: {
+    tune(changes) {
+      for (const kind of boundKinds) {
+        const names = Object.keys(descriptions[kind])
+        if (Object.keys(changes[kind] ?? {}).some((name) => !names.includes(name)))
+          throw new Error(`There is no such setting. The ${kind} are ${names.join(', ')}`)
+      }
+      replica.admin.tune(changes)
+    },
   },
 })

@@ -29,7 +29,7 @@ export class Settings {
 
   constructor(host: SettingsHost) {
     this.#host = host
-    for (const section of host.replica.settingsSections) this.#add(new SharedSection(host, section))
+    for (const section of host.replica.internals.settingsSections) this.#add(new SharedSection(host, section))
   }
 
   /** The sections that are in force. */
@@ -94,7 +94,7 @@ export class Settings {
   /** Declares the limits and timeouts of the replica. */
   async addForReplica(): Promise<void> {
     const { replica, map } = this.#host
-    const opened = replica.bounds
+    const opened = replica.admin.bounds
     const warning = (): void => this.#recordRejections()
     const tuning = await tuneReplica(onlySettings(replica), map.source, {
       prefix: map.prefix,
@@ -103,12 +103,12 @@ export class Settings {
     this.#configs.push(tuning)
     for (const kind of boundKinds) {
       const section = new NodeSection(this.#host, `${kind}.`, describeBounds(kind, opened[kind]), {
-        read: () => ({ ...replica.bounds[kind] }),
+        read: () => ({ ...replica.admin.bounds[kind] }),
         problems: () => tuning.problems.filter(({ key }) => key.startsWith(map.prefix + kind)),
         findConflict(property, value) {
           // Only the replica knows all conditions, and it checks a value by applying it.
           try {
-            replica.tune({ [kind]: { [property]: value } })
+            replica.admin.tune({ [kind]: { [property]: value } })
             return null
           } catch (error) {
             if (error instanceof QuorateError && error.code === 'BadOption') return error.message

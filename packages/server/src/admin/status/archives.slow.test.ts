@@ -45,7 +45,7 @@ for (const policy of ['majority', 'votequorum'] as const)
     }
     await waitUntil(() => first.replica.status.members.length === 1)
     const { generation } = first.replica.status
-    first.replica.force({ missing: [2], ...(policy === 'majority' && { voters: [1] }) })
+    first.replica.admin.force({ missing: [2], ...(policy === 'majority' && { voters: [1] }) })
     await waitUntil(() => first.replica.status.generation !== generation)
     await first.replica.submit.add()
     for (const start of ['return', 'restart']) {

@@ -72,7 +72,7 @@ test('states that differ are a critical problem until they agree, and the probes
   await group.crash(2)
   await Promise.all([group.restart(1), group.restart(2)])
   await untilProblem(group, 'lost-data')
-  replica.force({})
+  replica.admin.force({})
   await untilProblem(group, 'states-differ', false)
 })
 

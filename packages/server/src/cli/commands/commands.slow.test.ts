@@ -89,7 +89,7 @@ test('Ctrl-C in "node drain" says that the node stays drained', async () => {
   const deliver = () => new Promise<void>((resolve) => (finish = resolve))
   await using group = await DevGroup.open(defineService({ machine: v1, perform: { deliver } }), { log: null })
   const { replica } = group.node(1)
-  for (const nodeid of [2, 3]) await replica.drain({ nodeid })
+  for (const nodeid of [2, 3]) await replica.admin.drain({ nodeid })
   await replica.submit.send(null)
   await waitUntil(() => finish !== undefined)
   const { code, text } = await mail(['node', 'drain', '1', '--url', group.url(1)], v1, /Waiting for letter/)

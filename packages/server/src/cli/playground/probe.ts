@@ -59,7 +59,7 @@ export class Probe {
     if (isSlow) this.#slowUntilMs = performance.now() + slow.leaseMs
     const { primary, applied, catchingUp } = replica.status
     this.#transferBytes = catchingUp?.bytes ?? (primary ? Number.POSITIVE_INFINITY : 0)
-    const { entries, digest } = replica.inspect(entriesMax)
+    const { entries, digest } = replica.admin.inspect(entriesMax)
     const settings = service.settings
       .list()
       .filter(({ scope, type, value }) => scope === 'group' && type === 'integer' && value !== null)

@@ -37,7 +37,7 @@ export async function fastForward(cluster: ServiceCluster): Promise<boolean> {
     for (let ms = 0; ms < msMax && clock.steps < lastStep && holds(); ms += settleMs)
       await clock.advance(settleMs)
   }
-  const isPerforming = (): boolean => [...replica.effects()].some(({ nodeid }) => nodeid !== null)
+  const isPerforming = (): boolean => [...replica.admin.effects()].some(({ nodeid }) => nodeid !== null)
   let lastKey = ''
   while (clock.steps < lastStep) {
     await advanceWhile(isPerforming, effectMs)
@@ -60,8 +60,8 @@ export async function fastForward(cluster: ServiceCluster): Promise<boolean> {
 
 /** Returns the timers, and the effects that wait for their next attempt, in the order in which they are due. */
 function listDue(replica: Replica): { readonly key: string; readonly dueMs: number }[] {
-  const timers = [...replica.timers()].map(({ key, dueMs }) => ({ key: `timer ${key}`, dueMs }))
-  const effects = [...replica.effects()].flatMap(({ key, dueMs }) =>
+  const timers = [...replica.admin.timers()].map(({ key, dueMs }) => ({ key: `timer ${key}`, dueMs }))
+  const effects = [...replica.admin.effects()].flatMap(({ key, dueMs }) =>
     dueMs === null ? [] : { key: `effect ${key}`, dueMs },
   )
   return [...timers, ...effects].sort((a, b) => a.dueMs - b.dueMs)

@@ -79,10 +79,12 @@ export const faults: Readonly<Record<ServiceFault, Fault>> = {
     target: 'ring',
     async cause({ cluster, nodeid, last }) {
       const draining = cluster.callNode(nodeid, ({ replica }) =>
-        replica.drain().catch((error) => (error.code === 'Aborted' ? undefined : Promise.reject(error))),
+        replica.admin
+          .drain()
+          .catch((error) => (error.code === 'Aborted' ? undefined : Promise.reject(error))),
       )
       await last(15_000)
-      await cluster.callNode(nodeid, ({ replica }) => replica.resume())
+      await cluster.callNode(nodeid, ({ replica }) => replica.admin.resume())
       await draining
     },
   },
@@ -91,11 +93,11 @@ export const faults: Readonly<Record<ServiceFault, Fault>> = {
     target: 'ring',
     async cause({ cluster, random, nodeid, last }) {
       await cluster.callNode(random.pick(cluster.nodes), ({ replica }) =>
-        replica.changeVoters({ remove: [nodeid] }),
+        replica.admin.changeVoters({ remove: [nodeid] }),
       )
       await last(10_000)
       await cluster.callNode(random.pick(cluster.nodes), ({ replica }) =>
-        replica.changeVoters({ add: [nodeid] }),
+        replica.admin.changeVoters({ add: [nodeid] }),
       )
     },
   },
@@ -150,7 +152,7 @@ export const faults: Readonly<Record<ServiceFault, Fault>> = {
   settings: {
     target: 'ring',
     async cause({ cluster, nodeid, random, last, bugs }) {
-      const sections = cluster.service(nodeid).replica.settingsSections
+      const sections = cluster.service(nodeid).replica.internals.settingsSections
       const section = sections.length === 0 ? undefined : random.pick(sections)
       const [name, value] = (section && chooseOtherSetting(section, random)) ?? []
       if (section === undefined || name === undefined || value === undefined) return

@@ -76,7 +76,7 @@ export class Observer {
     const look = (): void => {
       const before = running
       running = new Set()
-      for (const effect of replica.effects()) {
+      for (const effect of replica.admin.effects()) {
         const { key, attempt, nodeid, lastError } = effect
         const id = `${attempt} ${key}`
         if (nodeid !== own) continue
@@ -99,7 +99,7 @@ export class Observer {
     await cluster.until('all nodes have applied the same entries', () =>
       agree(({ replica }) => replica.status.applied),
     )
-    if (!agree(({ replica }) => replica.inspect(0).digest))
+    if (!agree(({ replica }) => replica.admin.inspect(0).digest))
       throw RunFailure.diverged(['Their results, timers or effects differ.'])
     for (const node of nodes) this.bugs.checkProblems(node)
     // A bug that was found just now must end the run before it passes.

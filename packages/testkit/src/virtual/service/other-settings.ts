@@ -1,6 +1,7 @@
 // Chooses values for the fault `settings`.
 
-import type { SettingsSection, SettingValue } from '@quorate/core'
+import type { SettingValue } from '@quorate/core'
+import type { SettingsSection } from '@quorate/core/internal'
 import type { Random } from '../../simulate/world/random.ts'
 
 /** Returns one setting with another value that the schema accepts; `undefined` if there is none. */
