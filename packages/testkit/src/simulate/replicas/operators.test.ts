@@ -62,7 +62,7 @@ test('tuning changes the limits of one replica, and the others keep theirs', () 
   assert.is(group.census.statistics.of('replica tuned'), 10)
 })
 
-test('`tune` changes every limit and timeout that the protocol uses and `replica.tune` accepts', () => {
+test('`tune` changes every limit and timeout that the protocol uses and `replica.admin.tune` accepts', () => {
   const { group, replicas } = scene(1)
   const [tuned] = replicas
   const seen = new Map(Object.entries(boundsOf(tuned)).map(([name, value]) => [name, new Set([value])]))

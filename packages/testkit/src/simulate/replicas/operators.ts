@@ -160,7 +160,7 @@ const changedOneIn = 3
 const openBytesMax = 1024
 
 /**
- * Returns the limits and timeouts for a new process. The sizes of chunks are drawn here, because `replica.tune` cannot
+ * Returns the limits and timeouts for a new process. The sizes of chunks are drawn here, because `replica.admin.tune` cannot
  * change them. The limits of backlog and log are often lowered here, because no run would reach their defaults.
  */
 export function openingBounds(setting: Setting, random: Random): ReplicaBounds {
