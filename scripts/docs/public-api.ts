@@ -16,7 +16,7 @@ import { wrapType } from './wrap-type.ts'
 
 /** Returns whether docs/operations/compatibility.md promises an entry point, such as `@quorate/core/ports`. */
 export const isPublic = (entryPoint: string): boolean =>
-  !/\/internal\b|^@quorate\/(corosync-ffi|page|privileged)\b|^quorate\b/.test(entryPoint)
+  !/\/internal\b|^@quorate\/(corosync-ffi|page|privileged|util)\b|^quorate\b/.test(entryPoint)
 
 /** Returns the source file of each public entry point, by its name. */
 export function listEntryPoints(): (readonly [name: string, file: string])[] {

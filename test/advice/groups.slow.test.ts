@@ -78,7 +78,7 @@ test('empty voters between two groups continue with the group that the operator 
 
   // No voter has the data of the remaining group, so the status now advises force.
   await hosts.waitForObstacle(1, 'bootstrap')
-  hosts.replica(1).force({})
+  hosts.replica(1).admin.force({})
 
   await hosts.assertRows(['with 4'])
 })

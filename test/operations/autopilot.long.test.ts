@@ -2,7 +2,7 @@
 
 import { join } from 'node:path'
 import { type Status, StoreClient } from '@quorate/client'
-import type { ConfSection } from '@quorate/cmap-config'
+import type { ConfSection } from '@quorate/testkit'
 import { CorosyncCluster } from '@quorate/testkit'
 import { equal, is, match, not } from 'uvu/assert'
 import { clusterTest, longTokenMs } from '../support/cluster-test.ts'

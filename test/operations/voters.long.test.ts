@@ -4,7 +4,7 @@
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Status, StoreClient, type VotersResponse } from '@quorate/client'
-import type { ConfSection } from '@quorate/cmap-config'
+import type { ConfSection } from '@quorate/testkit'
 import {
   CorosyncCluster,
   checkLinearizable,
