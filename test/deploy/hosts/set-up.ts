@@ -8,8 +8,8 @@ import { buildTools, hostTools, missingPackages } from '../../../scripts/install
 import { clusterTest, needsRoot } from '../../support/cluster-test.ts'
 import { Host, home } from '../../support/deploy/host.ts'
 import { type Block, readCases, readPage } from '../../support/deploy/page-blocks.ts'
-import { sharedDebian, sharedNextPackage, sharedPackage } from '../../support/deploy/shared-builds.ts'
 import { waitUntil } from '../../support/wait-until.ts'
+import { sharedDebian, sharedNextPackage, sharedPackage } from './shared-builds.ts'
 
 const missing = missingPackages([...buildTools, ...hostTools])
 

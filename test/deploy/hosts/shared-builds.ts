@@ -4,10 +4,10 @@
 import { existsSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { buildDeb } from '../../../scripts/build-deb.ts'
-import { lockFile } from '../lock-file.ts'
-import { temporaryFolder } from '../temporary-folder.ts'
-import { run } from '../tools.ts'
-import { installDebian } from './debian.ts'
+import { installDebian } from '../../support/deploy/debian.ts'
+import { lockFile } from '../../support/lock-file.ts'
+import { temporaryFolder } from '../../support/temporary-folder.ts'
+import { run } from '../../support/tools.ts'
 
 /** The test runner provides this folder. A file that runs without the runner has its own. */
 const buildsFolder = process.env['QUORATE_TEST_BUILDS'] ?? temporaryFolder('builds')
