@@ -91,8 +91,9 @@ export const bench: Bench = {
     const minuteMs = Math.ceil(Date.now() / 1000) * 1000 + 10_000
     await client.call(`spread ${due} ${minuteMs} ${spreadS}`)
     // These jobs must be rescheduled before the minute begins. A job that misses its time is next due an hour later.
-    if (Date.now() >= minuteMs)
+    if (Date.now() >= minuteMs) {
       throw new Error('Scheduling the jobs took too long: the first are already due. Repeat the benchmark')
+    }
     const minutePageMs = await measurePage(minuteMs, 1000 * spreadS)
     const secondsMs = Array.from({ length: spreadS }, (_, second) => minuteMs + 1000 * second)
     const minuteStartsS = await untilStarted(due, secondsMs)
@@ -175,8 +176,9 @@ const lowPriority = '1'
 function lowerPriority(nodes: readonly LineProgram[]): void {
   for (const { pid } of nodes) {
     const helpers = `${spawnSync('pgrep', ['-P', `${pid}`]).stdout}`.split('\n').filter(Boolean)
-    for (const helper of helpers)
+    for (const helper of helpers) {
       if (realTime.length > 0) spawnSync('chrt', ['--rr', '--pid', lowPriority, helper])
+    }
   }
 }
 

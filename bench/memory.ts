@@ -63,8 +63,9 @@ async function warmUp(
   progress(`Warming up until ${warmUpMs / 1000} s have passed and ${warmUpCommits} commits are done ...`)
   const beginMs = performance.now()
   let commits = 0
-  while (performance.now() - beginMs < warmUpMs || commits < warmUpCommits)
+  while (performance.now() - beginMs < warmUpMs || commits < warmUpCommits) {
     commits += ((await members.loadAll(inFlight, loadMs)) * loadMs) / 1000
+  }
 }
 
 /** Returns the mean number of commits per second. */

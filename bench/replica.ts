@@ -68,12 +68,14 @@ export const bench: Bench = {
     const members = new Members(cluster)
     await members.start()
     const rows: Row[] = []
-    for (const [name, measure] of Object.entries({ commits, failovers, transfers }))
+    for (const [name, measure] of Object.entries({ commits, failovers, transfers })) {
       if (context.selects(name)) rows.push(...(await measure(cluster, members, effort, context)))
+    }
     await members.check()
     await members.end()
-    if (context.selects('reads'))
+    if (context.selects('reads')) {
       rows.push(...(await measureReads(cluster, { ...effort, afterCrashMs }, context)))
+    }
     return { rows, versions: {} }
   },
 }

@@ -225,15 +225,17 @@ async function table(
   await members.kill(victim)
   await members.start([victim])
   const restored = await members.ask<Joined>(victim, 'joined')
-  if (restored.snapshotBytes > 0)
+  if (restored.snapshotBytes > 0) {
     throw new Error('The restarted replica received a snapshot from another one')
+  }
   progress('Sending the table to a replica whose disk is empty ...')
   await members.kill(victim)
   rmSync(members.storagePath(victim) as string, { recursive: true })
   await members.start([victim])
   const joined = await members.ask<Joined>(victim, 'joined')
-  if (Math.min(bytes, joined.snapshotBytes) < seats * leastSeatBytes)
+  if (Math.min(bytes, joined.snapshotBytes) < seats * leastSeatBytes) {
     throw new Error(`The snapshots are too small for the table: ${bytes} and ${joined.snapshotBytes} bytes`)
+  }
   await checkSizes(members, seats)
   await members.end()
   return [

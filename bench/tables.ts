@@ -155,8 +155,9 @@ async function restoreFrom(file: number, digest: number): Promise<Row[]> {
     else restored.replicated.restoreFrom(decoder)
     return bytes === 0
   })
-  if (restored.replicated.digest() !== digest)
+  if (restored.replicated.digest() !== digest) {
     throw new Error('The restored state differs from the original: their digests are not equal')
+  }
   return rowsOf('restore', turns)
 }
 

@@ -61,8 +61,9 @@ async function upgrade(count: number, { progress }: BenchContext): Promise<Row[]
   }
   for (const nodeid of nodeids) {
     const found = await member(nodeid).call<number>('rows')
-    if (found !== count)
+    if (found !== count) {
       throw new Error(`Node ${nodeid} has ${found} rows after the upgrade, and not ${count}`)
+    }
   }
   await Promise.all(nodeids.map((nodeid) => member(nodeid).end()))
   const latenciesMs = steps.flatMap((step) => step.latenciesMs).sort((a, b) => b - a)

@@ -80,8 +80,9 @@ async function useLocks(curl: Curl, loseFirstNode?: () => Promise<void>): Promis
   await waitUntil(
     async () => (await call(2, '/commands/renew', { name, token: bob.token, ttlMs: 60_000 })) === 'held',
   )
-  for (const verb of ['renew', 'release'])
+  for (const verb of ['renew', 'release']) {
     is(await call(3, `/commands/${verb}`, { name, token, ttlMs: 60_000 }), 'lost')
+  }
 }
 
 test('lock-service: an expired lock passes to a waiting caller, and the CLI calls and watches', async () => {

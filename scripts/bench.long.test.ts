@@ -33,27 +33,30 @@ for (const [arguments_, message] of [
   [['memory', '--minutes=0'], 'It must be a number above 0.'],
   [['core', '--minutes=1'], 'The benchmark "core" measures as long as it needs'],
   [['compare', '--only', 'raed'], 'has no part "raed"'],
-] as const)
+] as const) {
   test(`${arguments_.join(' ')} is refused before anything is measured`, () => {
     const { status, stderr, stdout } = bench(...arguments_)
     is(status, 2)
     match(stderr, message)
     is(stdout, '')
   })
+}
 
 // The storage bench checks for a cluster first. Without one, it would print a different error.
-if (clusterUnavailable() === null)
+if (clusterUnavailable() === null) {
   test('a bench that cannot run on this host says why, without a stack trace', () => {
     const { status, stderr } = benchWith({ TMPDIR: '/dev/shm', TSX_DISABLE_CACHE: '1' }, 'storage')
     is(status, 1)
     match(stderr, /^\S+ is in memory \(tmpfs\), but this benchmark measures syncs\. Set TMPDIR .+\n$/)
   })
+}
 
 test('--list describes every bench', () => {
   const { status, stdout } = bench('--list')
   is(status, 0)
-  for (const name of ['core', 'memory', 'replica', 'transport'])
+  for (const name of ['core', 'memory', 'replica', 'transport']) {
     match(stdout, new RegExp(`^${name}: .+`, 'm'))
+  }
 })
 
 test('--help succeeds', () => {

@@ -53,13 +53,16 @@ async function listBenches(): Promise<void> {
 async function measure(name: string, options: Options): Promise<void> {
   const { quick, smoke, only, minutes, check, report, json } = options
   const bench = await loadBench(name)
-  if (minutes !== undefined && !bench.takesMinutes)
+  if (minutes !== undefined && !bench.takesMinutes) {
     throw new UsageError(`The benchmark "${name}" measures as long as it needs: omit --minutes.`)
-  if (report && !bench.report)
+  }
+  if (report && !bench.report) {
     throw new UsageError(`The benchmark "${name}" writes no report: omit --report.`)
+  }
   const unknown = only?.find((start) => !bench.parts?.some((part) => part.startsWith(start)))
-  if (unknown !== undefined)
+  if (unknown !== undefined) {
     throw new UsageError(`"${name}" has no part "${unknown}". --list shows the parts.`)
+  }
   const selects = (part: string): boolean => only?.some((start) => part.startsWith(start)) ?? true
   if (json) console.log = console.error // Only the JSON object goes to stdout.
   if (bench.needsCluster) requireCluster(name)

@@ -18,24 +18,27 @@ for (const program of ['check', 'coverage', 'simulate']) {
     match(stdout, `Usage: npm run ${program} --`)
   })
 
-  for (const argument of ['--no-such-option', 'no-such-name'])
+  for (const argument of ['--no-such-option', 'no-such-name']) {
     test(`${program} refuses ${argument}`, () => {
       const { status, stdout, stderr } = call(program, argument)
       is(status, 2)
       is(stdout, '')
       match(stderr, new RegExp(`^.+\\nSee npm run ${program} -- --help\\.\\n$`))
     })
+  }
 }
 
-for (const program of ['nemesis', 'simulate'])
+for (const program of ['nemesis', 'simulate']) {
   test(`${program} refuses an unknown fault, and --list-faults prints the known ones`, () => {
     const { status, stderr } = call(program, '--fault=no-such-fault')
     is(status, 2)
     match(stderr, 'There is no fault "no-such-fault". --list-faults prints all.')
     match(call(program, '--list-faults').stdout, /^commit-on-own-delivery$/m)
   })
+}
 
-for (const argument of ['--seeds=0', '--jobs=0', '--nodes=4'])
+for (const argument of ['--seeds=0', '--jobs=0', '--nodes=4']) {
   test(`simulate refuses ${argument}`, () => is(call('simulate', argument).status, 2))
+}
 
 test.run()

@@ -46,9 +46,11 @@ async function fill(folder: string, name: string): Promise<void> {
     mkdirSync(dirname(join(folder, path)), { recursive: true })
     writeFileSync(join(folder, path), text)
   }
-  for (const path of readdirSync(template, { recursive: true, encoding: 'utf8' }))
-    if (statSync(join(template, path)).isFile())
+  for (const path of readdirSync(template, { recursive: true, encoding: 'utf8' })) {
+    if (statSync(join(template, path)).isFile()) {
       write(path, readFileSync(join(template, path), 'utf8').replaceAll('my-service', name))
+    }
+  }
   write('package.json', `${JSON.stringify(createManifest(name), null, 2)}\n`)
   write('tsconfig.json', `${JSON.stringify(tsconfig, null, 2)}\n`)
   await installUnpublished(folder)
@@ -64,12 +66,14 @@ const cli = createCli(
     const folder = resolve(process.env['INIT_CWD'] ?? '', given)
     const name = basename(folder)
     // On the hosts, it also names a user and a unit.
-    if (!/^[a-z][a-z0-9-]{0,30}$/.test(name) || name === 'quorate')
+    if (!/^[a-z][a-z0-9-]{0,30}$/.test(name) || name === 'quorate') {
       throw new UsageError(
         `The folder's name must have up to 31 lower-case letters, digits and dashes, start with a letter, and not be 'quorate' (got '${name}').`,
       )
-    if (existsSync(folder) && readdirSync(folder).length > 0)
+    }
+    if (existsSync(folder) && readdirSync(folder).length > 0) {
       throw new UsageError(`${folder} is not empty. Name a new folder.`)
+    }
     mkdirSync(folder, { recursive: true })
     await fill(folder, name).catch((error) => {
       // The next attempt needs an empty folder.

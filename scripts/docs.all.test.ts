@@ -40,8 +40,9 @@ test('the site builds, with the API reference and the linked sources', async () 
 })
 
 const executablePath = spawnSync('which', ['chromium'], { encoding: 'utf8' }).stdout.trim()
-if (executablePath === '')
+if (executablePath === '') {
   console.log('The search and the diagrams are not tested. They need a browser: apt-get install chromium.')
+}
 
 const browserTest = executablePath === '' ? test.skip : test
 const launch = (): Promise<Browser> => chromium.launch({ executablePath, args: ['--no-sandbox'] })

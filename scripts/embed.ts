@@ -16,10 +16,11 @@ const cli = createCli(
     // npm runs scripts at the root of the clone.
     const folder = resolve(process.env['INIT_CWD'] ?? '', given)
     // Otherwise, npm would install into a project further up.
-    if (!existsSync(join(folder, 'package.json')))
+    if (!existsSync(join(folder, 'package.json'))) {
       throw new UsageError(
         `${folder} has no package.json. Run this there: npm init --yes && npm pkg set type=module`,
       )
+    }
     await installUnpublished(
       folder,
       packages.map((name) => `packages/${name}`),

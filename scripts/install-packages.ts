@@ -62,10 +62,11 @@ export function install(names: readonly string[]): void {
   if (process.getuid?.() !== 0) throw new Error(`Install these Debian packages first: ${names.join(', ')}`)
   console.error(`This command changes the host: it installs ${names.join(', ')} with apt-get.`)
   const services = names.flatMap((name) => serviceOf[name] ?? []).join(' ')
-  if (services !== '' && existsSync('/run/systemd/system'))
+  if (services !== '' && existsSync('/run/systemd/system')) {
     console.error(
       `Debian then starts ${services} at each boot. To prevent that: systemctl disable ${services}`,
     )
+  }
   aptGet('update') // If this fails, the old package lists may suffice.
   if (!aptGet('install', '--no-install-recommends', ...names)) {
     throw new Error(`apt-get could not install ${names.join(', ')}. Install them by hand, then try again.`)

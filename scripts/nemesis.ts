@@ -82,13 +82,16 @@ const cli = createCli(
     if (json) console.log = console.error // Only the JSON object goes to stdout.
     if (judge !== undefined) return judgeAgain(judge, json === true)
     const changesVoters = options.changeVoters === true
-    if (service !== 'registers' && changesVoters)
+    if (service !== 'registers' && changesVoters) {
       throw new UsageError('--change-voters works only with registers.')
-    if (service !== 'registers' && storage)
+    }
+    if (service !== 'registers' && storage) {
       throw new UsageError(`Leave --storage out: the service ${service} always has disks.`)
+    }
     const hasBalancer = options.balancer === true
-    if (service === 'registers' && hasBalancer)
+    if (service === 'registers' && hasBalancer) {
       throw new UsageError('--balancer needs a --service with clients, such as locks.')
+    }
     const seed = options.seed ?? Math.floor(Math.random() * 2 ** 31)
     const fault =
       options.fault === undefined
@@ -110,19 +113,21 @@ const cli = createCli(
 
 async function requireCluster(hasBalancer: boolean): Promise<void> {
   await unpackCorosync()
-  if (hasBalancer && spawnSync('nginx', ['-v']).error)
+  if (hasBalancer && spawnSync('nginx', ['-v']).error) {
     throw new Error('--balancer needs nginx. On Debian: apt-get install nginx-light')
+  }
   const reason = clusterUnavailable()
   if (reason !== null) throw new Error(`The nemesis runs on a cluster of real daemons. ${reason}`)
   // The signal handlers need not stop the cluster. When this process exits, the kernel kills the cluster's processes.
   for (const [signal, code] of [
     ['SIGINT', 130],
     ['SIGTERM', 143],
-  ] as const)
+  ] as const) {
     process.on(signal, () => {
       console.error(`${signal}: stopping the cluster.`)
       process.exit(code)
     })
+  }
 }
 
 async function runAndReport(options: NemesisOptions, keep: boolean, json: boolean): Promise<void> {

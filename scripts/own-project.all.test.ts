@@ -74,7 +74,7 @@ const managers = {
   'yarn 4': 'npx --yes --package @yarnpkg/cli-dist@4.19.0 yarn',
 }
 
-for (const [name, manager] of Object.entries(managers))
+for (const [name, manager] of Object.entries(managers)) {
   test(`${name} installs, tests and builds the project, and asks no registry for Quorate's packages`, async () => {
     const asked: unknown[] = []
     await using scope = createHttpServer((request, response) => {
@@ -106,6 +106,7 @@ for (const [name, manager] of Object.entries(managers))
     match(await shell('dist/tickets.mjs --help', copy), 'Usage: tickets')
     equal(asked, [])
   })
+}
 
 test('a folder with files, or with a name that no service can have, is rejected', async () => {
   for (const name of ['tickets', "Ann's", 'quorate']) is((await create(name)).end, 2, name)
@@ -132,8 +133,9 @@ test('npm run build gives one file with the native code for both kinds of hosts'
 })
 
 const executablePath = spawnSync('which', ['chromium'], { encoding: 'utf8' }).stdout.trim()
-if (executablePath === '')
+if (executablePath === '') {
   console.log('npm run dev is skipped. It needs a browser: apt-get install chromium.')
+}
 const inBrowser = executablePath === '' ? test.skip : test
 
 inBrowser('under npm run dev, a save keeps the data and the open playground', async () => {
@@ -167,13 +169,14 @@ test('with linked packages, --dev can write into a pipe', async () => {
 })
 
 // The pool `vmForks` runs tests as jest does: in a realm of their own, where `require` cannot load an ES module.
-for (const pool of ['forks', 'vmForks'])
+for (const pool of ['forks', 'vmForks']) {
   test(`the project's tests pass under vitest with the pool ${pool}`, async () => {
     cpSync(join(root, 'scripts/own-project'), folder, { recursive: true })
     await run(tool('vitest'), ['run', '--pool', pool], folder)
     // Later tests run vitest with its defaults.
     rmSync(join(folder, 'vitest.config.js'))
   })
+}
 
 /** Writes the two files that the testkit's README shows for a service with its clients, and the example that they use. */
 async function writeSimulation(): Promise<string> {

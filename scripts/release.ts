@@ -10,8 +10,9 @@ import { installBuildTools } from './install-packages.ts'
 
 async function release(folder: string): Promise<void> {
   mkdirSync(folder, { recursive: true })
-  if (readdirSync(folder).length > 0)
+  if (readdirSync(folder).length > 0) {
     throw new UsageError(`${folder} is not empty. Remove it, or name another folder.`)
+  }
   installBuildTools()
   // The copy has no files of earlier builds.
   for (const tarball of (await packCopy()).tarballs) copyFileSync(tarball, join(folder, basename(tarball)))

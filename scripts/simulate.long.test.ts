@@ -68,12 +68,13 @@ for (const [given, advice] of [
   [['--seed', '3', '--seeds', '2'], "cannot be used with option '--seeds <n>'"],
   [['--seeded-faults', '--nodes', '3'], "cannot be used with option '--nodes <n>'"],
   [['--nodes', '4'], 'Allowed choices are 1, 2, 3, 5, 7'],
-] as const)
+] as const) {
   test(`${given.join(' ')} is refused with advice`, () => {
     const program = [...process.execArgv, join(root, 'scripts/simulate.ts'), ...given]
     const { status, stderr } = spawnSync(process.execPath, program, { cwd: root, encoding: 'utf8' })
     assert.is(status, 2)
     assert.match(stderr, advice)
   })
+}
 
 test.run()

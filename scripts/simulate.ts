@@ -82,14 +82,17 @@ const cli = createCli('npm run simulate --', 'Plays the protocol in simulated cl
   .action(async (options) => {
     const { seed, trace = false, json = false, jobs, fault, seededFaults } = options
     if (options.listFaults) return console.log(seededFaultNames.join('\n'))
-    if (seededFaults !== undefined)
+    if (seededFaults !== undefined) {
       return playSeededFaults({ faults: seededFaults === true ? [] : seededFaults, jobs, json })
-    if (trace && seed === undefined)
+    }
+    if (trace && seed === undefined) {
       throw new UsageError('--trace shows one run. Name its seed: --seed X --trace.')
-    if (!options.disks && options.policy === 'votequorum')
+    }
+    if (!options.disks && options.policy === 'votequorum') {
       throw new UsageError(
         'The policy votequorum needs disks. Leave --no-disks out, or use --policy majority.',
       )
+    }
     const choice = {
       nodes: options.nodes === undefined ? undefined : Number(options.nodes),
       standbys: options.standbys,

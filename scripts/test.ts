@@ -48,8 +48,9 @@ function chooseMode(patterns: readonly string[], { rest, long, all }: Flags): Mo
 
 function selectFiles(mode: Mode, patterns: readonly string[]): string[] {
   if (mode === 'sample') return selectTests({}).filter((file) => !isCheck(file) && !isSlow(file))
-  if (mode === 'rest')
+  if (mode === 'rest') {
     return selectTests({}).filter((file) => isCheck(file) || isSlow(file) || playsSample(file))
+  }
   return selectTests({ patterns, tier: mode })
 }
 

@@ -18,9 +18,11 @@ export async function measureFailures(run: Run): Promise<Row[]> {
   for (let trial = 1; trial <= effort.slowTrials; trial++) {
     progress(`Killing nodes, trial ${trial} of ${effort.slowTrials} ...`)
     ringS.push((await killLeader(run, shipped, { blocksDirect: true })).catch_up_s)
-    for (const [name, system] of Object.entries({ client: shipped, etcd, zookeeper }))
-      for (const [result, seconds] of Object.entries(await killLeader(run, system)))
+    for (const [name, system] of Object.entries({ client: shipped, etcd, zookeeper })) {
+      for (const [result, seconds] of Object.entries(await killLeader(run, system))) {
         results.add(name as SystemName, result, seconds)
+      }
+    }
   }
   return [
     figure('ring_catch_up_s', ringS, 's'),
@@ -50,9 +52,11 @@ export async function measureRestarts(run: Run): Promise<Row[]> {
   const { shipped, effort, results, progress } = run
   for (let trial = 1; trial <= effort.slowTrials; trial++) {
     progress(`Restarting servers, trial ${trial} of ${effort.slowTrials} ...`)
-    for (const [name, system] of Object.entries({ client: shipped, etcd }))
-      for (const [result, seconds] of Object.entries(await restartFollower(run, system)))
+    for (const [name, system] of Object.entries({ client: shipped, etcd })) {
+      for (const [result, seconds] of Object.entries(await restartFollower(run, system))) {
         results.add(name as SystemName, result, seconds)
+      }
+    }
   }
   return [
     ratio(

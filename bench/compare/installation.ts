@@ -48,8 +48,9 @@ export class Installation {
       corosync: system.name === 'quorate',
       crypto: true,
       configure(conf) {
-        for (const [key, value] of Object.entries({ ...totemSettings, ...totem }))
+        for (const [key, value] of Object.entries({ ...totemSettings, ...totem })) {
           conf.set(`totem.${key}`, value)
+        }
         conf
           .set('totem.interface.0.linknumber', 0)
           .set('totem.interface.0.knet_ping_interval', pingIntervalMs)
@@ -62,8 +63,9 @@ export class Installation {
       const servers = new Servers(cluster.servers, system, folder, []).start()
       const token = isShipped(system) ? await createToken(cluster.node(1), system) : undefined
       const client = await servers.connect(cluster, token)
-      if (system.connect === undefined)
+      if (system.connect === undefined) {
         for (const { id } of cluster.servers) await client.call(`untilRecovered ${id}`)
+      }
       return new Installation(cluster, servers, client, token)
     } catch (error) {
       await cluster[Symbol.asyncDispose]()
@@ -86,8 +88,9 @@ export class Installation {
 
   /** Lets all Corosync daemons share the first core. */
   pinDaemons(): void {
-    for (const { daemon } of this.cluster.servers)
+    for (const { daemon } of this.cluster.servers) {
       run('taskset', '--all-tasks', '--pid', '1', `${daemon.pid}`)
+    }
   }
 
   /** Resident memory of the largest server, without Corosync. */

@@ -59,8 +59,9 @@ export const restate = (run: Run): ServerSystem => ({
   },
   async connect(cluster) {
     const handlers = fileURLToPath(new URL('restate-handlers.mjs', import.meta.url))
-    for (const node of cluster.servers)
+    for (const node of cluster.servers) {
       await new LineProgram(node, [...run.shipped.node, handlers, home, `${node.id}`], []).respond()
+    }
     return startGoClient(run, 'restate', { cluster, token: undefined }, ingressPort)
   },
 })

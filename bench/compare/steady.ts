@@ -167,15 +167,17 @@ async function compare(run: Run, subjects: Subjects, name: string, workload: Wor
       results.add(system, name, name.endsWith('_ms') ? p50Us / 1000 : perSecond)
       const { cpu, followerCpu, tail, backgroundPuts } = workload
       if (tail) results.add(system, tail, p99Us / 1000)
-      if (followerCpu)
+      if (followerCpu) {
         results.add(
           system,
           followerCpu,
           (1000 * (subject.installation.followerCpuMs - followerCpuMs)) / count,
         )
+      }
       // The CPU time of an embedded replica cannot be told from that of its callers.
-      if (cpu && system !== 'embedded')
+      if (cpu && system !== 'embedded') {
         results.add(system, cpu, (1000 * (subject.installation.cpuMs - beforeMs)) / count)
+      }
       if (backgroundPuts && puts) results.add(system, backgroundPuts, puts.perSecond)
     }
   }

@@ -121,10 +121,11 @@ async function leave(): Promise<void> {
   for (const socket of open) socket.destroy()
 }
 
-for (const { host, http } of nodes)
+for (const { host, http } of nodes) {
   await eventually(
     `${host} to be ready`,
     async () => (await http.ask('GET', '/readyz')).status === 200 || undefined,
   )
+}
 await serveCommands({ open: (clients = 0) => open(clients), join: (pages = 0) => join(pages), leave })
 process.exit()

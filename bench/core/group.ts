@@ -83,6 +83,7 @@ async function call({ submit }: BenchReplica, endMs: number, latenciesMs: number
 /** @throws {Error} the replicas have applied different numbers of commands */
 export async function checkGroup(replicas: readonly BenchReplica[]): Promise<void> {
   const counts = await Promise.all(replicas.map((replica) => replica.read(({ writes }) => writes)))
-  if (new Set(counts).size !== 1)
+  if (new Set(counts).size !== 1) {
     throw new Error(`The replicas applied different numbers of writes: ${counts}`)
+  }
 }

@@ -59,9 +59,11 @@ const gather = (count = 0, shifted = 0, everyS = 0): Promise<void> =>
 async function unsuccessful(): Promise<string[]> {
   await using client = new JobClient({ urls: [operator] })
   const lines: string[] = []
-  for await (const { job, dueMs, status, message } of client.runs())
-    if (status !== 'succeeded')
+  for await (const { job, dueMs, status, message } of client.runs()) {
+    if (status !== 'succeeded') {
       lines.push(`${job}, due ${new Date(dueMs).toISOString()}: ${status} ${message}`)
+    }
+  }
   return lines
 }
 
@@ -72,11 +74,12 @@ async function ask(): Promise<void> {
   expect(await node.ask(method, path), 200)
 }
 
-for (const node of nodes)
+for (const node of nodes) {
   await eventually(
     'a node to be ready',
     async () => (await node.ask('GET', '/readyz')).status === 200 || undefined,
   )
+}
 await serveCommands({
   begin,
   add,

@@ -4,10 +4,11 @@ import { type Point, Series, slopePerMinute } from './series.ts'
 
 function seriesOf(bytesByNode: Readonly<Record<number, readonly number[]>>): Series {
   const series = new Series()
-  for (const [nodeid, bytes] of Object.entries(bytesByNode))
+  for (const [nodeid, bytes] of Object.entries(bytesByNode)) {
     bytes.forEach((each, minute) => {
       series.add(Number(nodeid), minute, each)
     })
+  }
   return series
 }
 

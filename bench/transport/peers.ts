@@ -54,8 +54,9 @@ export class Peers {
     for (;;) {
       const received = await Promise.all(this.#peers.map((peer) => peer.ask('received')))
       if (new Set(received).size === 1) return
-      if (performance.now() > endMs)
+      if (performance.now() > endMs) {
         throw new Error(`The members delivered different numbers of messages: ${received.join(', ')}.`)
+      }
       await sleep(pollMs)
     }
   }

@@ -26,8 +26,9 @@ const v1 = defineMachine({
   reducers: {
     write: (state) => ++state.writes,
     fill({ rows }, from: number) {
-      for (let row = from; row < from + rowsInCommand; row++)
+      for (let row = from; row < from + rowsInCommand; row++) {
         rows.set(`person/${row}`, { name: `Ann Smith${(row * 7919) % 100_000}` })
+      }
     },
   },
 })

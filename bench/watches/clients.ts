@@ -27,8 +27,9 @@ async function watch(prefix: string, place: number): Promise<void> {
   const lists = client.watch.rows(prefix)
   await lists.next()
   const read = async (): Promise<void> => {
-    for await (const changes of lists)
+    for await (const changes of lists) {
       for (const { after } of changes) delaysMs.push(nowMs() - (after?.sentMs ?? 0))
+    }
   }
   read().catch((error) => {
     if (watchers.includes(client)) throw error
@@ -46,8 +47,9 @@ async function measureChange(nextChange: () => Promise<unknown>): Promise<number
   const changes = 50
   await nextChange()
   const before = process.cpuUsage()
-  for (let count = 0; count < changes; count++)
+  for (let count = 0; count < changes; count++) {
     await Promise.all([nextChange(), caller.submit.set({ key: '1/0/0', sentMs: nowMs() })])
+  }
   const { user, system } = process.cpuUsage(before)
   return (user + system) / 1000 / changes
 }

@@ -15,8 +15,9 @@ const machine = defineMachine({
   inputs: { addTeam: z.int(), set: z.object({ key: z.string(), sentMs: z.number() }) },
   reducers: {
     addTeam({ rows }, team) {
-      for (let person = 0; person < personsPerTeam; person++)
+      for (let person = 0; person < personsPerTeam; person++) {
         for (let row = 0; row < rowsPerPerson; row++) rows.set(`${team}/${person}/${row}`, { sentMs: 0 })
+      }
     },
     set: ({ rows }, { key, sentMs }) => void rows.set(key, { sentMs }),
   },

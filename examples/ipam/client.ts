@@ -23,8 +23,9 @@ try {
 }
 
 for await (const changes of ipam.watch.leases()) {
-  for (const { key, after } of changes)
+  for (const { key, after } of changes) {
     console.log(after === undefined ? `${key} is free` : `${key} belongs to ${after.owner}`)
+  }
   const ofBob = changes.find(({ key }) => key === bob.address)
   if (ofBob !== undefined && ofBob.after === undefined) break
   // Bob keeps his address for only one more second.

@@ -14,25 +14,32 @@ test('no lease lies outside of the ranges of its pool, before or after the upgra
     previous: {
       client({ submit, random, waiting }) {
         if (waiting > 3) return
-        if (random.oneIn(5)) submit('createPool', lan)
-        else
+        if (random.oneIn(5)) {
+          submit('createPool', lan)
+        } else {
           submit('allocate', request).andThen((lease, { submit }) =>
             submit('renew', { ...lease, forMs: 500 }),
           )
+        }
       },
     },
     client({ submit, random, waiting }) {
       if (waiting > 3) return
       if (random.oneIn(5)) submit('createPool', lan)
-      else if (random.oneIn(20))
+      else if (random.oneIn(20)) {
         submit('addRange', { ...lan, range: { ...lan.range, network: `10.0.${random.below(4)}` } })
-      else submit('allocate', request).andThen((lease, { submit }) => submit('release', lease))
+      } else {
+        submit('allocate', request).andThen((lease, { submit }) => submit('release', lease))
+      }
     },
     invariant(replicas) {
-      for (const { state } of replicas)
-        for (const [address, { pool }] of state.leases)
-          if (!state.pools.get(pool)?.ranges.some(({ network }) => address.startsWith(`${network}.`)))
+      for (const { state } of replicas) {
+        for (const [address, { pool }] of state.leases) {
+          if (!state.pools.get(pool)?.ranges.some(({ network }) => address.startsWith(`${network}.`))) {
             return `${address} is not in the pool ${pool}`
+          }
+        }
+      }
       return undefined
     },
   })

@@ -47,12 +47,14 @@ export function grant(
   { pool, owner, forMs }: { pool: string; owner: string; forMs: number },
   ctx: Context,
 ): Lease {
-  for (const { network, first, last } of ranges)
+  for (const { network, first, last } of ranges) {
     for (let host = first; host <= last; host++) {
       const address = `${network}.${host}`
-      if (!leases.has(address))
+      if (!leases.has(address)) {
         return extend(leases, { address, pool, owner, token: ctx.revision }, forMs, ctx)
+      }
     }
+  }
   throw ctx.rejection('pool-full', `All addresses of '${pool}' are leased`)
 }
 

@@ -15,8 +15,9 @@ import { createServer } from 'vite'
 import { type machine, seatService } from './service.ts'
 
 const executablePath = spawnSync('which', ['chromium'], { encoding: 'utf8' }).stdout.trim()
-if (executablePath === '')
+if (executablePath === '') {
   console.log('The page of seats is not tested. It needs a browser: apt-get install chromium.')
+}
 const browserTest = executablePath === '' ? test.skip : test
 
 const secret = 'a secret of at least thirty-two bytes'

@@ -57,8 +57,9 @@ export const machine = defineMachine({
     hold({ seats }, seat, ctx) {
       const holder = nameOf(ctx.caller)
       if (seats.get(seat)?.status !== 'free') throw ctx.rejection('taken', `${seat} is taken`)
-      if ([...seats.where('holder', holder)].length >= seatsPerUserMax)
+      if ([...seats.where('holder', holder)].length >= seatsPerUserMax) {
         throw ctx.rejection('too-many', `You can have ${seatsPerUserMax} seats`)
+      }
       seats.set(seat, { holder, status: 'held' })
       ctx.schedule(seat, { ttlMs: holdMs }, 'expire', seat)
       return new Date(ctx.timeOfDay + holdMs)
@@ -66,8 +67,9 @@ export const machine = defineMachine({
     buy({ seats }, seat, ctx) {
       const holder = nameOf(ctx.caller)
       const found = seats.get(seat)
-      if (found?.holder !== holder || found.status !== 'held')
+      if (found?.holder !== holder || found.status !== 'held') {
         throw ctx.rejection('not-held', `You do not hold ${seat}`)
+      }
       seats.set(seat, { holder, status: 'paying' })
       ctx.cancel(seat)
       ctx.start(seat, 'charge', { seat, holder, paymentId: ctx.id() })

@@ -6,8 +6,9 @@ import { is, ok } from 'uvu/assert'
 const read = (path: string): string => readFileSync(path, 'utf8')
 
 test('the README shows both files of this example', () => {
-  for (const file of ['sum.ts', 'main.ts'])
+  for (const file of ['sum.ts', 'main.ts']) {
     ok(read('README.md').includes(`\`\`\`ts\n${read(`examples/sum/${file}`)}\`\`\``), file)
+  }
 })
 
 test('it prints what its comments say, and exits', async () => {

@@ -16,8 +16,9 @@ test('a figure misses its goal if it is too low or too high', () => {
 })
 
 test('NaN misses every goal', () => {
-  for (const row of [throughput, latency])
+  for (const row of [throughput, latency]) {
     is(missedGoals([{ ...row, value: Number.NaN }], { [row.name]: 1 }).length, 1)
+  }
 })
 
 test('a goal without a figure, and a figure that was measured twice, are reported', () => {
@@ -63,7 +64,8 @@ for (const [value, text] of [
   [12.3456, '12.35'],
   [0.00012345, '0.000123'],
   [-2.34567, '-2.346'],
-] as const)
+] as const) {
   test(`${value} is printed as ${text}`, () => is(formatValue(value), text))
+}
 
 test.run()

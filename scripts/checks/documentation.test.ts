@@ -147,8 +147,9 @@ test('each seeded fault and each variant of a model that docs/internals/safety.m
 })
 
 test('the reference pages are up to date', async () => {
-  for (const [path, text] of await generateReference())
+  for (const [path, text] of await generateReference()) {
     ok(read(path) === text, `${path} is out of date. Run: npm run docs -- --reference`)
+  }
 })
 
 test('docs/README.md, which is also the menu of the site, lists every page of docs', () => {

@@ -65,8 +65,9 @@ test('the check of the layers tells an import from above from one from below', (
     [`${server}/dispatch/audit.ts`, false],
     [`${server}/access/rules.ts`, false],
     [`${server}/errors.ts`, false],
-  ] as const)
+  ] as const) {
     equal(breaksServerLayers(`${server}/dispatch/deep/probe.ts`, imported), isForbidden, imported)
+  }
 })
 
 test("packages, services, examples and the tests' support import nothing from scripts", () => {

@@ -28,8 +28,9 @@ async function importNamesOf(tarball: string): Promise<string[]> {
 
 /** Imports each module in plain Node.js, as a user's program does. */
 async function load(importNames: readonly string[], folder: string): Promise<void> {
-  for (const name of importNames)
+  for (const name of importNames) {
     await run(process.execPath, ['--input-type=module', '--eval', `import '${name}'`], folder)
+  }
 }
 
 /** Checks the packages' declarations as TypeScript does by default, without `skipLibCheck`. */
@@ -83,7 +84,8 @@ test("a user's declarations can name every type that is inferred from the packag
 
 test('a build with native addons or other files fails, and each advice works', () => checkBuilds(user))
 
-for (const [name, runner] of Object.entries(jsdomRunners))
+for (const [name, runner] of Object.entries(jsdomRunners)) {
   test(`the client works in the jsdom of ${name}`, () => checkJsdom(runner, tarballs, importNames))
+}
 
 test.run()

@@ -34,8 +34,9 @@ function search(checker: Checker, exports: readonly Name[]): SignalCalls {
   const calls: SignalCalls = { bare: new Set(), inOptions: new Set() }
   const types = new Map<Type, string>()
   const add = (type: Type | undefined, path: string): void => {
-    for (const each of alternatives(type))
+    for (const each of alternatives(type)) {
       if (!types.has(each) && (each.isObjectType() || each.isIntersectionType())) types.set(each, path)
+    }
   }
   // A generic type has endless instances, so each declaration is visited only once.
   const seen = new Set<string>()
@@ -57,8 +58,9 @@ function search(checker: Checker, exports: readonly Name[]): SignalCalls {
   }
   for (const [type, path] of types) {
     if (type.isTypeReference()) for (const argument of checker.getTypeArguments(type)) add(argument, path)
-    for (const member of checker.getPropertiesOfType(type).filter(isNew))
+    for (const member of checker.getPropertiesOfType(type).filter(isNew)) {
       add(checker.getTypeOfSymbol(member), `${path}.${member.name}`)
+    }
     for (const signature of [SignatureKind.Call, SignatureKind.Construct].flatMap((kind) =>
       checker.getSignaturesOfType(type, kind),
     )) {

@@ -38,8 +38,9 @@ test('each seeded fault replaces a text that occurs once, and the result compile
 })
 
 test('each seeded fault of the services replaces a text that occurs once', () => {
-  for (const { changes } of Object.values(allFaults))
+  for (const { changes } of Object.values(allFaults)) {
     for (const { file } of changes) applyChanges(file, changes)
+  }
 })
 
 test.run()

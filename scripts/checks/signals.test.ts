@@ -131,12 +131,13 @@ test('each call with the option signal rejects other forms, and shows the right 
       [null, /an object/],
     ] as const
     const unclear: string[] = []
-    for (const [name, call] of Object.entries(cases))
+    for (const [name, call] of Object.entries(cases)) {
       for (const [options, advice] of mistakes) {
         const outcome = (async () => call(options as never))().then(() => 'no error', String)
         const message = await Promise.race([outcome, setImmediate('no immediate error')])
         if (!advice.test(message)) unclear.push(`${name}(${options}): ${message}`)
       }
+    }
     equal(unclear, [])
   }))
 

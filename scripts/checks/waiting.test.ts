@@ -35,8 +35,9 @@ test('the check finds waits, and accepts load', () => {
     'for (;;) {\n  if (isDone) return\n  await sleep(5)\n}',
     'for (; !isDone; await sleep(5)) send()',
     'async function until(holds) {',
-  ])
+  ]) {
     is(findWaits(wait).length, 1, wait)
+  }
   equal(findWaits('while (!signal.aborted) {\n  send()\n  await sleep(5)\n}'), [])
   equal(findWaits('for (let count = 0; count < 3; count++) await sleep(5)'), [])
 })

@@ -105,8 +105,9 @@ class Types {
     const all = [...this.#named].sort(([a], [b]) => (a < b ? -1 : 1))
     return all.map(([name, schema]) => {
       const comment = formatComment(schema.description, 0)
-      if (schema.properties === undefined)
+      if (schema.properties === undefined) {
         return `${comment}export type ${name} = ${this.#formatBody(schema)}`
+      }
       const [baseName, base] = all.filter(([, other]) => isExtension(schema, other)).sort(byFields)[0] ?? []
       const own = Object.entries(schema.properties).filter(([key]) => base?.properties?.[key] === undefined)
       const body = this.#formatBody({ ...schema, properties: Object.fromEntries(own) })
@@ -120,14 +121,16 @@ class Types {
     if (values !== undefined) return values.map((value) => JSON.stringify(value)).join(' | ')
     const choices = schema.anyOf ?? schema.oneOf
     if (choices !== undefined) return choices.map((choice) => this.format(choice)).join(' | ')
-    if (typeof type === 'object')
+    if (typeof type === 'object') {
       return type.map((each) => this.#formatBody({ ...schema, type: each })).join(' | ')
+    }
     if (prefixItems !== undefined) return `readonly [${prefixItems.map((item) => this.format(item))}]`
     if (type === 'array') return `readonly (${this.format(items ?? {})})[]`
     if (isPage(schema)) return `Page<${this.format(properties?.['items']?.items ?? {})}>`
     if (properties !== undefined) return this.#formatFields(schema)
-    if (type === 'object')
+    if (type === 'object') {
       return `Readonly<Record<string, ${typeof others === 'object' ? this.format(others) : 'unknown'}>>`
+    }
     // A string of `z.base64()` has this format, too, but with a pattern.
     if (schema.format === 'byte' && schema.pattern === undefined) return 'Uint8Array'
     return type === 'integer' ? 'number' : (type ?? 'unknown')

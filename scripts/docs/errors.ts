@@ -135,10 +135,13 @@ function readComments(list: string): Meaning[] {
 /** Returns the meanings, after checking that they cover exactly these codes. */
 function explain(codes: readonly string[], meanings: Readonly<Record<string, string>>): Meaning[] {
   const file = 'scripts/docs/error-meanings.ts'
-  for (const code of codes)
+  for (const code of codes) {
     if (!(code in meanings)) throw new Error(`Add the error code '${code}' to ${file}.`)
-  for (const code in meanings)
-    if (!codes.includes(code))
+  }
+  for (const code in meanings) {
+    if (!codes.includes(code)) {
       throw new Error(`Nothing uses the error code '${code}'. Remove it from ${file}.`)
+    }
+  }
   return Object.entries(meanings).sort(([a], [b]) => (a < b ? -1 : 1))
 }

@@ -24,8 +24,9 @@ testWithGroff('groff has no warnings, and shows all options and examples as the 
     })
     equal([name, stderr], [name, ''])
     const options = command.createHelp().visibleOptions(command)
-    for (const part of [...options.map(({ flags }) => flags), help.split('\nExamples:\n')[1] ?? ''])
+    for (const part of [...options.map(({ flags }) => flags), help.split('\nExamples:\n')[1] ?? '']) {
       match(squeeze(stdout), squeeze(part), `${name}: ${part}`)
+    }
   }
 })
 

@@ -99,13 +99,15 @@ function describeExport(checker: Checker, symbol: Name): string[] {
   const lines: string[] = []
   if (symbol.flags & SymbolFlags.Class) {
     const type = checker.getTypeOfSymbol(symbol) as Type
-    for (const signature of checker.getSignaturesOfType(type, SignatureKind.Construct))
+    for (const signature of checker.getSignaturesOfType(type, SignatureKind.Construct)) {
       lines.push(`value: new (${signature.getParameters().map(printMember).join(', ')})`)
+    }
     lines.push(...printMembers(type).map((member) => `static ${member}`))
   } else if (symbol.flags & SymbolFlags.Value) lines.push(`value: ${print(checker.getTypeOfSymbol(symbol))}`)
-  if (symbol.flags & SymbolFlags.TypeAlias)
+  if (symbol.flags & SymbolFlags.TypeAlias) {
     lines.push(`type: ${print(checker.getDeclaredTypeOfSymbol(symbol), formats.inTypeAlias)}`)
-  else if (symbol.flags & SymbolFlags.Type)
+  } else if (symbol.flags & SymbolFlags.Type) {
     lines.push(...printMembers(checker.getDeclaredTypeOfSymbol(symbol) as Type).map((member) => `.${member}`))
+  }
   return lines
 }

@@ -22,10 +22,11 @@ export function keepEvidence({ result, evidence }: RunReport): string {
  * @throws {Error} the folder is not from a run with `--service registers`, or no replica returned the final state
  */
 export function judgeEvidence(folder: string): string[] {
-  if (!existsSync(join(folder, finalStateFile)))
+  if (!existsSync(join(folder, finalStateFile))) {
     throw new Error(
       `${folder} has no ${finalStateFile}. It exists only for --service registers, and only if a replica returned its state.`,
     )
+  }
   const read = (name: string): string => readFileSync(join(folder, name), 'utf8')
   const operations = read(historyFile).split('\n').filter(Boolean)
   return judge(

@@ -48,18 +48,22 @@ const isHidden = ({ name, valueDeclaration: declaration }) =>
 /** Yields the next types as `[way, type, isGiven]`. The user writes a given value, and so infers nothing from it. */
 function* follow(way, type, isGiven) {
   const isReference = type.objectFlags & ts.ObjectFlags.Reference
-  for (const each of isReference ? checker.getTypeArguments(type) : (type.aliasTypeArguments ?? []))
+  for (const each of isReference ? checker.getTypeArguments(type) : (type.aliasTypeArguments ?? [])) {
     yield [`${way}<>`, each, isGiven]
+  }
   if (isForeign(findName(type))) return
   if (type.isUnionOrIntersection()) return yield* type.types.map((each) => [way, each, isGiven])
-  for (const each of type.getProperties())
-    if (!isForeign(each) && !isHidden(each))
+  for (const each of type.getProperties()) {
+    if (!isForeign(each) && !isHidden(each)) {
       yield [`${way}.${each.name}`, checker.getTypeOfSymbol(each), isGiven]
+    }
+  }
   for (const each of checker.getIndexInfosOfType(type)) yield [`${way}[]`, each.type, isGiven]
   for (const signature of type.getCallSignatures()) {
     yield [`${way}()`, signature.getReturnType(), isGiven]
-    for (const each of signature.parameters)
+    for (const each of signature.parameters) {
       yield [`${way}(${each.name})`, checker.getTypeOfSymbol(each), !isGiven]
+    }
   }
 }
 
@@ -79,7 +83,8 @@ for (const [way, nullable, isGiven] of queue) {
   instances[Number(isGiven)].set(key, [...seen, type])
   const name = isGiven ? undefined : findName(type)
   // A member of a namespace is named through it.
-  if (name && !named.has(name) && !named.has(name.parent) && !usersOwn.test(locate(name)))
+  if (name && !named.has(name) && !named.has(name.parent) && !usersOwn.test(locate(name))) {
     console.log(`${name.name} of ${locate(name)} has no name in ${way}`)
+  }
   queue.push(...follow(way, type, isGiven))
 }

@@ -21,10 +21,11 @@ const folder = temporaryFolder('simulation')
  */
 export async function bundleWithFault(entry: string, fault?: string): Promise<string> {
   const changes = fault === undefined ? [] : allFaults[fault]?.changes
-  if (changes === undefined)
+  if (changes === undefined) {
     throw new Error(
       `There is no seeded fault '${fault}'. Choose one of: ${Object.keys(allFaults).join(', ')}`,
     )
+  }
   return bundleWithChanges(entry, fault ?? 'original', changes)
 }
 
@@ -79,10 +80,11 @@ export function applyChanges(file: string, changes: readonly SourceEdit[]): stri
   let source = readFileSync(join(root, file), 'utf8')
   for (const { text, becomes = '' } of changes.filter((change) => change.file === file)) {
     const parts = source.split(text)
-    if (parts.length !== 2)
+    if (parts.length !== 2) {
       throw new Error(
         `A seeded fault replaces a string that occurs ${parts.length - 1} times in ${file}, and must occur once:\n${text}`,
       )
+    }
     source = parts.join(becomes)
   }
   return source

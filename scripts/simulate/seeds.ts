@@ -45,8 +45,9 @@ export async function playSeeds(options: SeedsOptions): Promise<void> {
 }
 
 function* jobsOf({ seeds, from, choice, fault }: SeedsOptions): Generator<Job> {
-  for (let first = from; first < from + seeds; first += seedsPerJob)
+  for (let first = from; first < from + seeds; first += seedsPerJob) {
     yield { type: 'seeds', from: first, count: Math.min(seedsPerJob, from + seeds - first), choice, fault }
+  }
 }
 
 /** Adds a result. Returns the violations in it that are to be printed: at most `shownMax` for all results together. */
@@ -96,8 +97,9 @@ const described = ({ seed, text }: Violation, { replayOptions }: SeedsOptions): 
 
 function print(total: Total, options: SeedsOptions, tookMs: number): void {
   const { seeds, steps, seedsPerS, stepsPerS, waiting, violations, holes } = summary(total, tookMs)
-  for (const [kind, times] of Object.entries(total.events))
+  for (const [kind, times] of Object.entries(total.events)) {
     console.log(`${String(times).padStart(12)}  ${kind}`)
+  }
   console.log(`\nEvents that never occurred, and so were not tested: ${holes.join('; ') || 'none'}`)
   console.log(`Runs that needed an operator to continue: ${waiting.length}${list(waiting)}`)
   for (const violation of violations.slice(0, shownMax)) console.log(`\n${described(violation, options)}`)

@@ -15,8 +15,9 @@ async function playSeeds({ from, count, choice, fault }: SeedsJob): Promise<Seed
     steps += played.steps
     if (played.isWaiting) waiting.push(seed)
     if (played.violation !== undefined) violations.push(violationIn(seed, played))
-    for (const [kind, times] of [...played.statistics.entries(), ...played.events.entries()])
+    for (const [kind, times] of [...played.statistics.entries(), ...played.events.entries()]) {
       events[kind] = (events[kind] ?? 0) + times
+    }
   }
   return { type: 'seeds', runs: count, steps, waiting, violations, events }
 }

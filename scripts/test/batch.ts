@@ -37,8 +37,9 @@ export interface BatchOptions {
 /** Runs `files` in their order. If one ends its process, the remaining ones get a new process. */
 export async function runBatch(files: readonly string[], options: BatchOptions): Promise<void> {
   let finished = 0
-  while (finished < files.length && !options.signal.aborted)
+  while (finished < files.length && !options.signal.aborted) {
     finished += await runWorker(files.slice(finished), options)
+  }
 }
 
 /** Returns the number of files that have a result, which is at least 1. */

@@ -36,8 +36,9 @@ export class Checkpoint {
     this.path = join(folder, `node_modules/.cache/test-${tier}`, `${commit}-${process.version}`)
     mkdirSync(dirname(this.path), { recursive: true })
     const text = existsSync(this.path) ? readFileSync(this.path, 'utf8') : ''
-    for (const [, verdict, file = ''] of text.matchAll(/^(passed|failed) (.+)$/gm))
+    for (const [, verdict, file = ''] of text.matchAll(/^(passed|failed) (.+)$/gm)) {
       this.earlier[verdict as Verdict].add(file)
+    }
   }
 
   /** Does nothing if the working tree has changed during the run, because the result may then not be the commit's. */

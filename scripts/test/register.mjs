@@ -8,8 +8,9 @@ register('./hooks.mjs', import.meta.url)
 
 // The V8 of Node.js 20 spends a quarter of a short test's CPU time on optimizing code that will hardly run again. This
 // makes it wait longer. Later versions lack the flag.
-if (process.env['QUORATE_TEST_SAMPLE'] === '1' && process.versions.node.startsWith('20.'))
+if (process.env['QUORATE_TEST_SAMPLE'] === '1' && process.versions.node.startsWith('20.')) {
   setFlagsFromString('--interrupt-budget=1000000')
+}
 
 // The runner has further arguments. It must not pass them on to the processes that it starts.
 process.execArgv = testArguments

@@ -50,10 +50,11 @@ export class Report {
     if (problem === null) return counts
     this.fail(`${path}: ${problem}`)
     console.log(`\n${path}: ${problem}\n${output.trimEnd().replace(/^/gm, '  | ')}\n`)
-    if (predecessors.length > 0)
+    if (predecessors.length > 0) {
       console.log(
         `If it passes alone, try it after the files that shared its process: npm test -- ${predecessors.join(' ')} ${path}\n`,
       )
+    }
     return counts
   }
 

@@ -29,7 +29,7 @@ async function untilDaemonRuns(run: ChildProcess): Promise<string> {
   return mark
 }
 
-for (const signal of ['SIGINT', 'SIGKILL'] as const)
+for (const signal of ['SIGINT', 'SIGKILL'] as const) {
   test(`${signal} to the runner ends the tests and all processes that they have started`, async () => {
     const run = startRun(limitMs, 'starts-daemon-and-hangs')
     const mark = await untilDaemonRuns(run)
@@ -39,5 +39,6 @@ for (const signal of ['SIGINT', 'SIGKILL'] as const)
     if (signal !== 'SIGKILL') is(code, 1)
     equal(await untilEnded(mark, limitMs), [])
   })
+}
 
 test.run()

@@ -57,8 +57,9 @@ test('files that start daemons run before all others, and not beside them', asyn
 })
 
 test('a file counts as starting daemons also if only its imports do', () => {
-  for (const path of ['test/smoke/daemons.test.ts', 'test/deploy/hosts/deploy.all.test.ts'])
+  for (const path of ['test/smoke/daemons.test.ts', 'test/deploy/hosts/deploy.all.test.ts']) {
     is(startsDaemons(path), true)
+  }
   is(startsDaemons('test/services/connection.slow.test.ts'), false)
 })
 

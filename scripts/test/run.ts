@@ -62,8 +62,9 @@ export async function runTests(paths: readonly string[], options: RunOptions = {
   if (!options.areQuick) await daemons
   // One more than there are cores, since tests spend some of their time waiting.
   await Promise.all([runBatches(queue, 1, run), daemons.then(() => runBatches(queue, cores, run))])
-  for (const { command } of await untilEnded(mark, leftoversMs))
+  for (const { command } of await untilEnded(mark, leftoversMs)) {
     report.fail(`left running by a test: ${command}`)
+  }
   await Promise.all(recordings)
   await endProcesses(mark)
   if (interrupted.aborted) report.fail('interrupted before all tests had run')

@@ -16,8 +16,9 @@ import { service } from '../../services/quorate/src/serve.ts'
 import { defineRows, Hosts, quorate } from './hosts.test-support.ts'
 
 const hasPackage = spawnSync('dpkg-query', ['--status', 'corosync']).status === 0
-if (!hasPackage)
+if (!hasPackage) {
   console.log('The test of `init` and `join` is skipped. It needs the Debian package corosync.')
+}
 const debianTest = hasPackage ? test : test.skip
 
 debianTest(

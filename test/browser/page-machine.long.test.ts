@@ -30,8 +30,9 @@ test('forms submit commands, and the tables and timers show what these have done
   ): Promise<void> => {
     await page.getByLabel('Parts of the service').getByRole('link', { name: command }).click()
     await page.getByRole('heading', { name: command }).waitFor()
-    for (const [name, text] of Object.entries(fields))
+    for (const [name, text] of Object.entries(fields)) {
       await page.getByLabel(name, { exact: true }).fill(`${text}`)
+    }
     await page.getByRole('button', { name: 'Submit' }).click()
   }
   await submit('allocate', { pool: 'lab', owner: 'ann' })

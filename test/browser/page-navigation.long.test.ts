@@ -70,10 +70,11 @@ test('a store with 20,000 keys shows all its folders, and a search finds any key
   show,
 }) => {
   await using client = new StoreClient({ urls: [group.url(1)], ...timeouts })
-  for (const folder of ['events', 'pods'])
+  for (const folder of ['events', 'pods']) {
     await client.putAll(
       Array.from({ length: 10_000 }, (_, place) => ({ key: `/registry/${folder}/${place}`, value: '' })),
     )
+  }
   await client.put('the-last', '')
   const page = await show('keys')
   const findRow = (name: string) => page.getByRole('treeitem', { name: new RegExp(`(^|\\s)${name}$`) })

@@ -50,8 +50,9 @@ test('all bindings reject arguments of the wrong type, and say what they expect'
 })
 
 test('cmap_track_add rejects flags that select no event', async () => {
-  for (const flags of [[], ['PREFIX'], ['add']])
+  for (const flags of [[], ['PREFIX'], ['add']]) {
     is(await codeOf(call('track', 't', 'some.key', flags)), 'CS_ERR_INVALID_PARAM')
+  }
 })
 
 const floatMax = (2 - 2 ** -23) * 2 ** 127

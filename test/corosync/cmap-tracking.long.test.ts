@@ -265,8 +265,9 @@ test('the program for the contract starts', async () => {
 })
 
 const cases = configMapContract({ open: () => Promise.reject(new Error('This process runs no cases.')) })
-for (const [index, { name }] of cases.entries())
+for (const [index, { name }] of cases.entries()) {
   test(`Cmap, contract: ${name}`, () => contract.call('runContract', index))
+}
 
 test('if the daemon dies, each handle emits `down` once. Calls then fail, but trackings can still be ended', async () => {
   await cluster.node(1).daemon.kill('SIGKILL')

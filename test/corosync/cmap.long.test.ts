@@ -36,8 +36,9 @@ test('without a daemon, opening fails with CS_ERR_LIBRARY and leaves nothing beh
 })
 
 const cases = configMapContract({ open: () => Promise.reject(new Error('This process runs no cases.')) })
-for (const [index, { name }] of cases.entries())
+for (const [index, { name }] of cases.entries()) {
   test(`contract: ${name}`, () => program.call('runContract', index))
+}
 
 test('every type is read as it was set, and corosync-cmapctl shows the same value', async () => {
   await call('open')

@@ -194,8 +194,9 @@ test('members connect again after a partition', async () => {
   const [a, b] = await joinPair()
   await shell(1, 'ip -6 route add prohibit fd00::/120')
   await cluster.partition([[1], [2, 3]])
-  for (const remote of [a, b])
+  for (const remote of [a, b]) {
     await remote.waitFor('a view alone', () => ofType(remote, 'view').at(-1)?.members.length === 1)
+  }
   await shell(1, 'ip -6 route del prohibit fd00::/120')
   await cluster.heal()
   await deliver(a, b)

@@ -59,8 +59,9 @@ for (const waitOn of ['loop', 'thread'] as const) {
 test('dispatching a closed handle fails with CLOSED, although the library would return CS_OK', async () => {
   await joinGroup(one, 'freed')
   await one.call('close', 'freed')
-  for (const flag of ['ALL', 'ONE_NONBLOCKING'])
+  for (const flag of ['ALL', 'ONE_NONBLOCKING']) {
     is((await failureOf(one.call('dispatch', 'freed', flag))).code, 'CLOSED')
+  }
 })
 
 test('an error in a handler is an uncaught exception, and no message is lost or changed by it', async () => {

@@ -169,16 +169,18 @@ test('a reload of the token timeout is one change of configuredTotem and one of 
 
 /** Waits until both nodes report that node 3 has this status, and has joined `joins` times. */
 async function thirdIs(status: string, joins: number): Promise<void> {
-  for (const program of [first, second])
+  for (const program of [first, second]) {
     await program.waitFor(`the status '${status}' of node 3`, () => {
       const third = lastValue<RuntimeMember[]>(program, 'runtimeMembers')?.[2]
       return third?.status === status && third.joins === joins
     })
+  }
 }
 
 test('runtimeMembers follows a node that joins, dies and joins again', async () => {
-  for (const program of [first, second])
+  for (const program of [first, second]) {
     is((await program.call<RuntimeMember[]>('follow', 'runtimeMembers')).length, 2)
+  }
   const refused = [first, second].map(refusalsOf)
   const { daemon, address } = cluster.node(3)
   await daemon.start()

@@ -217,8 +217,9 @@ test('a daemon that was paused until it was expelled returns to the view of all 
   const remotes = await joinAll('paused', [1, 2, 3])
   const paused = cluster.node(3).daemon
   await paused.kill('SIGSTOP')
-  for (const remote of remotes.slice(0, 2))
+  for (const remote of remotes.slice(0, 2)) {
     await remote.waitFor('node 3 to leave', (events) => nodesNow(events) === '1,2')
+  }
   await paused.kill('SIGCONT')
   for (const remote of remotes) {
     const back = (events: readonly LoadEvent[]): boolean =>
@@ -231,8 +232,9 @@ test('a daemon that was paused until it was expelled returns to the view of all 
     return others.every((ring) => isDeepStrictEqual(ring, first))
   }, 'all members have the same ring')
   await Promise.all(remotes.map((remote, stream) => remote.call('stream', stream, 100, 64)))
-  for (const remote of remotes)
+  for (const remote of remotes) {
     await waitUntil(async () => (await remote.call<Summary>('summary')).delivered >= 300)
+  }
   await leaveAll(remotes)
 })
 

@@ -49,7 +49,7 @@ for (const [title, directives] of Object.entries({
   'passes upgrades on': upgradeDirectives,
   'ignores upgrades': '',
   'rejects upgrades': 'if ($http_upgrade) { return 403; }',
-}))
+})) {
   test(`the client works through a proxy that ${title}`, async () => {
     await using group = await DevGroup.open(storeService, { limits: { deadlineMs: 60_000 }, insecure: false })
     await using nginx = await Nginx.open(`${group.url(1)}/`, '/api/', directives)
@@ -66,5 +66,6 @@ for (const [title, directives] of Object.entries({
     await client.put('large', 'x'.repeat(500_000))
     is((await client.get('large'))?.value.length, 500_000)
   })
+}
 
 uvu.test.run()

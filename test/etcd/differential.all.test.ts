@@ -30,8 +30,9 @@ async function playTheirs(seed: number, count: number): Promise<Exchange[]> {
 /** Returns the facts of a definition that reach the wire or the gateway. */
 function describe(each: ReflectionObject): unknown {
   if (each instanceof protobuf.Enum) return { ...each.values }
-  if (each instanceof protobuf.Method)
+  if (each instanceof protobuf.Method) {
     return [each.requestType, each.responseType, each.requestStream, each.responseStream]
+  }
   if (!(each instanceof protobuf.Type)) return null
   const fields = each.fieldsArray.map(({ id, name, type, repeated, partOf }) => [
     id,
@@ -57,8 +58,9 @@ test("our messages and methods have the names, numbers and types of etcd's", () 
 })
 
 test('random requests show only the known kinds of differences', async () => {
-  if (process.env['QUORATE_ETCD_RECORD'] === '1')
+  if (process.env['QUORATE_ETCD_RECORD'] === '1') {
     writeRecording(await playTheirs(recorded.seed, recorded.count))
+  }
   const counts: Record<string, number> = {}
   for (let seed = 1, compared = 0; compared < requests; seed++) {
     const [theirs, ours] = await Promise.all([
@@ -66,12 +68,14 @@ test('random requests show only the known kinds of differences', async () => {
       playOurs(readEtcdDefinitions(), seed, requestsPerSeed),
     ])
     // etcd can crash if it compacts a revision that has changed one key several times.
-    if (isFailure(theirs.at(-1)?.response))
+    if (isFailure(theirs.at(-1)?.response)) {
       console.log(`With seed ${seed}, etcd has died at`, JSON.stringify(theirs.pop()))
+    }
     ok(theirs.length > 0)
     compared += theirs.length
-    for (const [kind, count] of Object.entries(countDifferences(theirs, ours)))
+    for (const [kind, count] of Object.entries(countDifferences(theirs, ours))) {
       counts[kind] = (counts[kind] ?? 0) + count
+    }
     console.log(`${compared} requests:`, counts)
   }
 })

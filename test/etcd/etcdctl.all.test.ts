@@ -49,10 +49,11 @@ function start(args: string) {
   const child = spawn(peers.etcdctl, args.split(' '), { env })
   const exit = once(child, 'exit')
   let output = ''
-  for (const stream of [child.stdout, child.stderr])
+  for (const stream of [child.stdout, child.stderr]) {
     stream.on('data', (bytes) => {
       output += bytes
     })
+  }
   return {
     output: () => output,
     async shows(expected: RegExp): Promise<void> {
@@ -133,7 +134,7 @@ function readExample(page: string): string {
   return example.replaceAll('/run/quorate', folder).replace(/^quorate .*/m, '')
 }
 
-for (const program of ['etcdctl', 'oldEtcdctl'] as const)
+for (const program of ['etcdctl', 'oldEtcdctl'] as const) {
   test(`root needs no token at the socket: the pages' examples work with ${program}`, async () => {
     await using _ = await openOperatorSocket(group.node(1).app, join(folder, 'operator'))
     const home = temporaryFolder('home')
@@ -145,6 +146,7 @@ for (const program of ['etcdctl', 'oldEtcdctl'] as const)
     const status = await run(peers.etcdutl, ['snapshot', 'status', '-w', 'json', join(home, 'store.db')])
     is(JSON.parse(status).revision, group.node(1).replica.part('store').state.revision)
   })
+}
 
 test('a wrong password, no user and a foreign prefix are refused', async () => {
   await group.createToken('ann', { role: 'client', prefixes: { keys: ['ann/'] }, token: 'hers' })

@@ -72,8 +72,9 @@ async function startEtcd(dataDir: string): Promise<void> {
     `user add ${name}:${password}`,
     `user grant-role ${name} root`,
   ])
-  for (const args of ['role add root', ...users, 'auth enable'])
+  for (const args of ['role add root', ...users, 'auth enable']) {
     is((await tryEtcdctl(etcdUrl(), ...args.split(' '))).code, 0, args)
+  }
 }
 
 function startProxy(target: string): void {
@@ -115,8 +116,9 @@ test('Patroni and Traefik run on etcd', async () => {
     ['root', '--role', 'operator'],
     ['patroni', '--role', 'client', '--keys', '/patroni/'],
     ['traefik', '--role', 'reader', '--keys', 'traefik'],
-  ] as [string, ...string[]][])
+  ] as [string, ...string[]][]) {
     passwords[name] = (await hosts.quorate('token', 'create', name, ...permissions)).trim()
+  }
   const trusted = [hosts.file('ca.pem'), certify(hosts.folder, 'etcd').cert]
   writeFileSync(hosts.file('both.pem'), trusted.map((file) => readFileSync(file, 'utf8')).join('\n'))
   await startEtcd(hosts.file('etcd'))
@@ -136,9 +138,11 @@ test('Patroni and Traefik run on etcd', async () => {
   ])
   await expectClientsToFollow(etcdUrl(), 11)
   watchdog = (async () => {
-    for (; !isOver; await sleep(500))
-      for (const member of [1, 2])
+    for (; !isOver; await sleep(500)) {
+      for (const member of [1, 2]) {
         if ((await databases.sql(member, 'select pg_is_in_recovery()')) === 'f') primaries.add(member)
+      }
+    }
   })()
 })
 

@@ -62,8 +62,9 @@ class Player {
     // etcd reads old events and previous values later. A compaction would race with that.
     if (method === 'KV/Compact') await this.collectEvents()
     const response = await this.#ask(via, method, request)
-    if (method === 'KV/Compact' && response['header'])
+    if (method === 'KV/Compact' && response['header']) {
       this.#revisions.compacted = Math.max(0, Number(request['revision']))
+    }
   }
 
   close(): void {
@@ -139,8 +140,9 @@ class Player {
       if (response['header'] === undefined || isExpected(response)) return response
       const events = this.#events.get(response['watch_id'] ?? '0')
       const [first] = response['events'] ?? []
-      if (first !== undefined && first.kv.mod_revision === events?.at(-1)?.['kv']?.mod_revision)
+      if (first !== undefined && first.kv.mod_revision === events?.at(-1)?.['kv']?.mod_revision) {
         events?.push({ isSplit: true })
+      }
       events?.push(...(response['events'] ?? []))
     }
   }
@@ -172,8 +174,9 @@ function normalize(method: string, response: Message): Message {
   const plain: Message = JSON.parse(
     JSON.stringify(response, (name, value) => (ids.includes(name) ? undefined : value)),
   )
-  if (method === 'Lease/LeaseTimeToLive' && plain['TTL'] > 0)
+  if (method === 'Lease/LeaseTimeToLive' && plain['TTL'] > 0) {
     plain['TTL'] = plain['grantedTTL'] - plain['TTL'] < 3_000
+  }
   plain['keys']?.sort()
   plain['leases']?.sort((a: Message, b: Message) => (a['ID'] < b['ID'] ? -1 : 1))
   return plain

@@ -17,7 +17,7 @@ const missing = findMissing('pythonEtcd3', 'pythonEtcd3gw')
 if (missing !== null) console.log(`"Python's clients of etcd" is skipped. ${missing}`)
 const test = missing === null ? tests : tests.skip
 
-for (const library of ['etcd3', 'etcd3gw'])
+for (const library of ['etcd3', 'etcd3gw']) {
   test(`${library} uses keys, watches, leases and locks`, async () => {
     const files = certify(temporaryFolder('python'), 'node')
     const limits = { deadlineMs: hangLimitMs }
@@ -35,5 +35,6 @@ for (const library of ['etcd3', 'etcd3gw'])
     const args = ['test/etcd/python-clients.py', library, new URL(group.url(1)).port, files.cert, 'secret']
     is((await promisify(execFile)('/usr/bin/python3', args, { timeout: hangLimitMs })).stdout, 'done\n')
   })
+}
 
 tests.run()

@@ -36,12 +36,13 @@ async function bundle(name: string, contents: string): Promise<string> {
   return outfile
 }
 
-for (const name of ['bundled.mjs', 'bundled.cjs'])
+for (const name of ['bundled.mjs', 'bundled.cjs']) {
   test(`in ${name}, the error says that the bundler must leave the packages external`, async () => {
     const file = await bundle(name, "import { Cmap } from '@quorate/cmap-config'; Cmap.open()")
     const { errors } = await outcomeOf('env', ['NODE_PATH=', process.execPath, file], folder)
     assert.match(errors, /--external:@quorate\/\*.*serverExternalPackages/)
   })
+}
 
 const entries = ['core', 'client', 'cmap-config', 'cpg-transport', 'lease/process', 'server', 'storage']
 
@@ -49,7 +50,7 @@ test('each exported error class recognizes the errors of a second copy, and no o
   const code = entries.map((each, place) => `export * as entry${place} from '@quorate/${each}'`).join('\n')
   const copies = await import(pathToFileURL(await bundle('copy.mjs', code)).href)
   let count = 0
-  for (const [place, entry] of entries.entries())
+  for (const [place, entry] of entries.entries()) {
     for (const [name, type] of Object.entries<typeof Error>(await import(`@quorate/${entry}`))) {
       if (!(type?.prototype instanceof Error)) continue
       count += 1
@@ -61,6 +62,7 @@ test('each exported error class recognizes the errors of a second copy, and no o
       const parent = Object.create(Object.getPrototypeOf(type.prototype))
       for (const other of [parent, null, 'text']) assert.ok(!(other instanceof type), name)
     }
+  }
   assert.ok(count >= 9, `Only ${count} classes were found`)
   assert.ok(isRejection(new copies.entry0.Rejection('empty'), machine, 'empty'))
 })

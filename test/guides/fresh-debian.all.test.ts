@@ -42,7 +42,7 @@ test.before(async () => {
   copyFileSync('/etc/hosts', join(system, 'etc/hosts'))
 })
 
-for (const [user, uid] of Object.entries({ root: 0, nobody: 65_534 }))
+for (const [user, uid] of Object.entries({ root: 0, nobody: 65_534 })) {
   test(`${user} runs real daemons and compares the C headers, and no test is skipped`, async () => {
     const npmTest = ['node', 'scripts/run.mjs', 'test', 'test/smoke/', 'packages/corosync-ffi/']
     const output = await run('unshare', [
@@ -58,5 +58,6 @@ for (const [user, uid] of Object.entries({ root: 0, nobody: 65_534 }))
     ])
     match(output, /\n\d+ passed, 0 failed\n$/)
   })
+}
 
 test.run()

@@ -67,8 +67,9 @@ test('a save keeps the token and the data, and says which edits need a new versi
     for (const [query, input] of [
       ['timers', {}],
       ['effects', {}],
-    ] as const)
+    ] as const) {
       is((await run.client.admin.query[query](input)).items.length, 6, query)
+    }
   }
   is(tokens.size, 1)
 })

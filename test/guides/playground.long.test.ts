@@ -21,8 +21,9 @@ async function play(args: readonly string[], visit?: (page: Page) => Promise<voi
   const exit = once(child, 'exit')
   try {
     const lines: string[] = []
-    for await (const line of createInterface(child.stdout))
+    for await (const line of createInterface(child.stdout)) {
       if (lines.push(line) && line.includes('in a browser')) break
+    }
     child.stdout.resume()
     await runExamples(lines.filter((line) => line.startsWith('  ')))
     if (visit !== undefined) await browse(/Open (\S+)/.exec(lines.at(-1) ?? '')?.[1] ?? '', visit)
@@ -60,8 +61,9 @@ async function runExamples(commands: readonly string[]): Promise<void> {
 }
 
 async function browse(address: string, visit: (page: Page) => Promise<void>): Promise<void> {
-  if (executablePath === '')
+  if (executablePath === '') {
     return console.log('The tour is skipped. It needs a browser: apt-get install chromium.')
+  }
   await build({ root: 'packages/page', logLevel: 'warn' })
   const browser = await chromium.launch({ executablePath, args: ['--no-sandbox'] })
   try {

@@ -107,8 +107,9 @@ async function compareStates(
   const listCommon = () =>
     [...(replicas[0]?.states ?? [])].filter(([index]) => replicas.every(({ states }) => states.has(index)))
   await waitUntil(() => listCommon().filter(([, state]) => state.step === step).length >= 10)
-  for (const [index, state] of listCommon())
+  for (const [index, state] of listCommon()) {
     for (const { states } of replicas) equal(states.get(index), state)
+  }
 }
 
 test('the embedded replicas stay equal while corosync-cmapctl changes their setting, and so does a blank joiner', async () => {

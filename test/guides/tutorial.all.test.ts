@@ -69,9 +69,9 @@ async function follow(page: string): Promise<void> {
     else if (language !== 'sh') writeFileSync(join(project, 'src', /^\/\/ (\S+)/.exec(text)?.[1] ?? ''), text)
     else if (marks.includes('in-clone')) await run('sh', ['-ec', text], clone)
     else if (text.includes('npm run build')) await build(text)
-    else if (nodes !== undefined)
+    else if (nodes !== undefined) {
       for (const id of nodes === 'each' ? [1, 2, 3] : [Number(nodes)]) printed = await host(id).run(text)
-    else if (!marks.includes('keeps-running')) printed = await start(text).finish()
+    } else if (!marks.includes('keeps-running')) printed = await start(text).finish()
     else {
       const started = start(text)
       server = started
@@ -240,9 +240,11 @@ test('nothing of the host is taken over or removed because it has the name of th
     ['user', /\/run\/user/],
     ['mine', /\/usr\/local\/bin\/mine/],
     ['Tickets', /lower-case/],
-  ] as const)
-    for (const verb of ['install', 'uninstall'])
+  ] as const) {
+    for (const verb of ['install', 'uninstall']) {
       await failToInstall(`NAME=${name} ./other.mjs ${verb}`, taken)
+    }
+  }
   is(await listFiles(), before)
 })
 
@@ -289,8 +291,9 @@ test('a host is not removed while it votes here, even if it does not run the ser
 })
 
 test('on two hosts, a new group needs a choice of its policy', async () => {
-  for (const id of [1, 2])
+  for (const id of [1, 2]) {
     await host(id).run('systemctl stop tickets; tickets uninstall; rm -r /var/lib/tickets')
+  }
   await failToInstall('./tickets.mjs install', /QUORATE_POLICY=votequorum/)
   for (const id of [1, 2]) host(id).write('/etc/default/tickets', 'QUORATE_POLICY=votequorum\n')
   equal(JSON.parse(await host(2).run('./tickets.mjs install --json')), { state: 'bootstrap', missing: [1] })

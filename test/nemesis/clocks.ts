@@ -48,8 +48,9 @@ export class Clocks {
   turn(byMs: number): void {
     const { seed, journal } = this.#setting
     this.aheadMs += byMs
-    for (const [place, clock] of this.#clocks.entries())
+    for (const [place, clock] of this.#clocks.entries()) {
       clock.set(this.aheadMs, place === seed % this.#clocks.length ? hourMs : 0)
+    }
     journal.note(`the clocks are ahead by ${this.aheadMs} ms`)
   }
 

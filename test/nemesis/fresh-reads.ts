@@ -52,8 +52,9 @@ export class FreshReads {
     const before = this.#revision
     const revision = (await client.get(key))?.revision ?? 0
     this.count += 1
-    if (revision < before)
+    if (revision < before) {
       this.#journal.addViolation(`${name} read revision ${revision} of '${key}' after revision ${before}.`)
+    }
     return revision
   }
 

@@ -17,10 +17,11 @@ export function start(...args: string[]): NemesisProcess {
     stdio: ['ignore', 'pipe', 'pipe'],
   })
   const ran = { child, stdout: '', stderr: '' }
-  for (const name of ['stdout', 'stderr'] as const)
+  for (const name of ['stdout', 'stderr'] as const) {
     child[name].setEncoding('utf8').on('data', (text: string) => {
       ran[name] += text
     })
+  }
   return ran
 }
 

@@ -88,8 +88,9 @@ test('a healthy host passes without a service, and nothing is left behind', asyn
   await awaitFinding('links', /^ok: .*\(2\)/)
   const listShm = (): string[] => readdirSync(cluster.node(1).path('/dev/shm'))
   const finding = await diagnose()
-  for (const check of ['corosync', 'configuration', 'encryption', 'daemon', 'access', 'shm'])
+  for (const check of ['corosync', 'configuration', 'encryption', 'daemon', 'access', 'shm']) {
     match(finding(check), /^ok: /, `${check}: ${finding(check)}`)
+  }
   match(finding('group-clock'), /^skipped: .*--url/)
   match(finding('disk'), /^(ok|warning): (A sync in .* ms|.* is in RAM)/)
   equal(readdirSync(storage), [])
@@ -102,8 +103,9 @@ test('a user who is not root learns what could not be checked', async () => {
   const user = ['setpriv', '--reuid=65534', '--regid=65534', '--clear-groups', ...capability]
   const finding = await diagnose({ through: [...user, 'env', 'TSX_DISABLE_CACHE=1'] })
   match(finding('daemon'), /^ok: /)
-  for (const check of ['configuration', 'access', 'links', 'latency'])
+  for (const check of ['configuration', 'access', 'links', 'latency']) {
     match(finding(check), /^skipped: .*as root$/)
+  }
   match(finding('disk'), /^skipped: .*as root$|is in RAM/)
 })
 

@@ -76,8 +76,9 @@ async function assertAlerts(...expected: readonly string[]): Promise<void> {
 }
 
 async function untilCalm(): Promise<void> {
-  for (const nodeid of nodeids)
+  for (const nodeid of nodeids) {
     await waitForValue(() => request(nodeid, '/queries/admin/status'), /"message":"All nodes are ready"/)
+  }
   calmMetrics = await scrape()
   for (const lines of logs.values()) lines.length = 0
 }

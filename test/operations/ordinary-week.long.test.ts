@@ -164,8 +164,9 @@ test('a dead host ends no work on the others, before and after a reload to a lon
     const backup = ['backup', join(folder, `backup-${performance.now()}`), '--url', `unix:${socketOf(2)}`]
     const saved = cluster.node(2).exec(process.execPath, [...quorate, ...backup])
     await cluster.waitForRing([2, 3])
-    for (const { code, stderr } of await Promise.all([late, saved]))
+    for (const { code, stderr } of await Promise.all([late, saved])) {
       equal([code, stderr.replaceAll(/^(quorate: )?Waiting for .*\n/gm, '')], [0, ''], readLogs())
+    }
     const { clusterTimeMs } = await get<Status>(2, '/queries/admin/status')
     await waitUntil(
       async () => (await sessions()).every(({ expiresAtMs, ttlMs }) => expiresAtMs - ttlMs > clusterTimeMs),

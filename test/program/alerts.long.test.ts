@@ -259,8 +259,9 @@ testIncident(
 testIncident(
   "a problem of a user's service",
   (nodes) => {
-    for (const { service } of nodes.nodes)
+    for (const { service } of nodes.nodes) {
       service.addProblems(() => [{ code: 'sold-out', message: '', hint: '' }])
+    }
   },
   'sold-out',
   ['QuorateProblem'],
@@ -306,8 +307,9 @@ test('counters cause alerts when they grow: lost and missed runs, new rings, and
   for (const series of [
     /quorate_jobs_runs_total\{status="lost"\}/,
     /quorate_jobs_runs_total\{status="missed"\}/,
-  ])
+  ]) {
     await expectAlerts([hold(calm, 5), hold(withValue(calm, series, 1))], ['QuorateRunsUnfinished'])
+  }
   const rings = /quorate_ring_changes_total/
   await expectAlerts(grow(calm, rings, 2), ['QuorateRingUnstable'])
   // All three hosts reboot.

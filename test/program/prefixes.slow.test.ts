@@ -100,8 +100,9 @@ test('a client may start a job, but neither change it nor read the log', async (
   const statusOf = async (url: string, payload: object): Promise<number> =>
     (await group.node(1).app.inject({ method: 'POST', url, headers: { authorization }, payload })).statusCode
   is(await statusOf('/commands/jobs/run', { job }), 200)
-  for (const name of ['put', 'delete', 'pause'])
+  for (const name of ['put', 'delete', 'pause']) {
     is(await statusOf(`/commands/jobs/${name}`, { job }), 403, name)
+  }
   for (const kind of ['queries', 'watches']) is(await statusOf(`/${kind}/admin/log`, {}), 403, kind)
 })
 

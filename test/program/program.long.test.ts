@@ -153,8 +153,9 @@ test('the arguments in all examples are valid', async () => {
 test('completion offers commands, options, choices and names, and leaves file names to the shell', async () => {
   const nodes = await openNodes()
   const environment = { QUORATE_URL: urlsOf(nodes)[0] ?? '' }
-  for (const key of ['app/size', 'app/$(reboot)', 'db:main', 'other'])
+  for (const key of ['app/size', 'app/$(reboot)', 'db:main', 'other']) {
     is((await runWithEnv(environment, 'kv', 'put', key, '1')).code, 0)
+  }
   const add = ['job', 'add', 'backup', '--', 'true']
   is((await runWithEnv({ ...environment, QUORATE_TOKEN: token }, ...add)).code, 0)
   for (const [words, candidates] of [
@@ -179,8 +180,9 @@ test('completion offers commands, options, choices and names, and leaves file na
     [['job', 'history', '-n', '5', 'b'], ['backup']],
     [['inspect', ''], []],
     [['lock', 'run', 'x', '--', 'l'], []],
-  ] as const)
+  ] as const) {
     equal((await runWithEnv(environment, 'complete', '--', ...words)).out, candidates, words.join(' '))
+  }
   await nodes.close()
 })
 

@@ -233,7 +233,7 @@ async function stall(group: Group, ms: number): Promise<void> {
   await group.pass(1_000)
 }
 
-for (const detectionMs of [8_030, 23_430])
+for (const detectionMs of [8_030, 23_430]) {
   test(
     `effects and leadership survive a stall of ${detectionMs} ms, whenever it begins after a reload`,
     onGroup(async (group) => {
@@ -249,5 +249,6 @@ for (const detectionMs of [8_030, 23_430])
       }
     }),
   )
+}
 
 test.run()

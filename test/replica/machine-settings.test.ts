@@ -58,12 +58,13 @@ test('the command validates the merged values, and changes all or nothing', () =
     [JSON.parse('{"__proto__": 5}'), /no such setting/],
     [null, /must be an object/],
     [[5], /must be an object/],
-  ] as const)
+  ] as const) {
     throws(
       () => stage.submit.$settings(changes as never),
       failsWith('invalid-settings', message),
       `${message}`,
     )
+  }
   equal(stage.state.settings, defaults)
   stage.submit.$settings({ low: 101, high: 102 })
 })
@@ -81,7 +82,7 @@ const attacks: Record<string, (state: { settings: object }) => unknown> = {
   deletes: (state) => Reflect.deleteProperty(state, 'settings'),
 }
 
-for (const [verb, attack] of Object.entries(attacks))
+for (const [verb, attack] of Object.entries(attacks)) {
   test(`any function that ${verb} the settings fails`, () => {
     const run = (state: { readonly settings: object }): void => void attack(state)
     const machine = defineMachine({
@@ -109,10 +110,12 @@ for (const [verb, attack] of Object.entries(attacks))
       () => stage.advance(10),
       () => stage.endEffect('effect', { status: 'lost' }),
       () => stage.setMembers([1, 2]),
-    ])
+    ]) {
       throws(act, failsWith('CommandFailed', /read.only/), `${act}`)
+    }
     equal(stage.state.settings, defaults)
   })
+}
 
 test('the compiler knows the settings, and that they are read-only', () => {
   const machine = defineMachine({
@@ -161,12 +164,13 @@ test('a definition that cannot have settings says why', () => {
     [{ initial: () => new Map() }, /must be a plain object/],
     [{ settings: undefined }, /has onSettings, but no settings/],
     [{ onSettings: async () => {} }, /synchronous/],
-  ] as const)
+  ] as const) {
     throws(
       () => new MachineStage(defineMachine({ ...v1.definition, version: 1, ...(options as object) })),
       failsWith('BadOption', message),
       `${message}`,
     )
+  }
 })
 
 test('the digest depends neither on the order of the settings, nor on a JSON Schema', () => {
@@ -204,7 +208,7 @@ for (const [title, more] of Object.entries({
   'without migrate': {},
   'with a migrate that copies the state': { migrate: (old: object) => ({ ...old }) },
   'with a migrate that makes a new state': { migrate: v1.definition.initial },
-}))
+})) {
   test(`${title}, values and old defaults stay, removed settings go, and new and invalid ones take the default`, () => {
     const next = z.object({
       low: z.int().max(9).default(2),
@@ -214,6 +218,7 @@ for (const [title, more] of Object.entries({
     equal(upgrade(next, more).settings, { high: 100, isNew: true, low: 2 })
     equal(Object.keys(upgrade(undefined, more)), ['sum', 'rows'])
   })
+}
 
 test('a broken rule between two settings does not reset a third', () => {
   const next = z.object(shape).refine(({ low, high }) => 10 * low <= high)

@@ -38,8 +38,9 @@ let program: Remote<never>
 
 test.before(async () => {
   ok(services.length >= 4)
-  for (const [name, content] of Object.entries(await buildImpostor()))
+  for (const [name, content] of Object.entries(await buildImpostor())) {
     writeFileSync(join(folder, name), content)
+  }
   cluster = await CorosyncCluster.start({ nodes: 1, daemons: [] })
   program = await Remote.start(cluster.node(1), 'handles')
 })

@@ -100,8 +100,9 @@ test('each node runs only what its options permit, and each forbidden run says w
   for (const [spec] of forbidden) runs.push(await start(`forbidden-${runs.length}`, spec))
   await assertWorking()
   is(existsSync(trace), false)
-  for (const [place, run] of runs.entries())
+  for (const [place, run] of runs.entries()) {
     match((await client.getRun(run))?.message as string, forbidden[place]?.[1] as RegExp)
+  }
 })
 
 test('the intruder cannot report the end of a run that a node performs', async () => {

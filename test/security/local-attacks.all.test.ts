@@ -71,10 +71,12 @@ async function diagnose(
 }
 
 test("the service rejects a user's Corosync that takes the sockets at a restart, and waits for the real one", async () => {
-  for (const [name, content] of Object.entries(await buildImpostor()))
+  for (const [name, content] of Object.entries(await buildImpostor())) {
     a.write(`/opt/impostor/${name}`, content)
-  for (const user of ['quorate', 'nobody'])
+  }
+  for (const user of ['quorate', 'nobody']) {
     a.write(`/opt/impostor/uidgid.d/${user}`, `uidgid {\n  uid: ${user}\n}\n`)
+  }
   const service = await readPid(a, 'quorate')
   {
     await using impostor = await startAttacker(runImpostor('/opt/impostor'))
@@ -119,8 +121,9 @@ test("while the service is down, root's commands do not fall back to a port that
   await using _ = await startAttacker(`exec ${asNobody} ${node} -e '
     http.createServer(({ url }, response) => response.end(void fs.appendFileSync("/tmp/requests", url))).listen(8090)'`)
   await untilSucceeds(a, 'curl -s http://127.0.0.1:8090/ready')
-  for (const command of ['kv put secret hunter3', 'lock run db -- true', 'backup /tmp/backup', 'tls ca'])
+  for (const command of ['kv put secret hunter3', 'lock run db -- true', 'backup /tmp/backup', 'tls ca']) {
     await a.exec(`timeout 20 quorate ${command}`)
+  }
   is(await a.run('cat /tmp/requests'), '/ready')
 })
 

@@ -135,8 +135,9 @@ for (const webSocket of [true, false]) {
     ])
     await waitUntil(() => gates.length === 2)
     stop.abort()
-    for (let round = 0; round < 20; round++)
+    for (let round = 0; round < 20; round++) {
       await Promise.all(Array.from({ length: 10 }, () => client.submit.count()))
+    }
     openGates()
     equal(
       (await slow).map(({ status }) => status),
@@ -224,8 +225,9 @@ for (const webSocket of [true, false]) {
   test('long inputs and results arrive intact', async () => {
     await using client = open()
     for (const length of [0, 1_000, 32_000, 60_000]) is(await client.query.length('x'.repeat(length)), length)
-    for (const length of [1_000, 16_384, 1_000_000])
+    for (const length of [1_000, 16_384, 1_000_000]) {
       ok((await client.query.text(length)) === `x${'😀'.repeat(length / 2)}`)
+    }
   })
 
   test.run()

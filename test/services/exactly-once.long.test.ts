@@ -57,8 +57,9 @@ async function forward(
   if (isStream) seen.streams += 1
   outgoing.writeHead(response.statusCode ?? 502, response.headers)
   for await (const part of response) {
-    if (isStream && Math.random() < 1 / 10)
+    if (isStream && Math.random() < 1 / 10) {
       return void outgoing.write(part.subarray(0, Math.random() * part.length), () => outgoing.destroy())
+    }
     outgoing.write(part)
   }
   outgoing.end()
@@ -144,8 +145,9 @@ test(`each of ${callCount} calls is applied once and gets its true result, and w
     const results = new Map<string, { place: number; times: number }>()
     let startsOver = 0
     const call = async (client: Connection<typeof service>, place: number): Promise<void> => {
-      for (let number = 0; number < callsPerClient; number++)
+      for (let number = 0; number < callsPerClient; number++) {
         results.set(`${place}/${number}`, await client.submit.book(`${place}/${number}`))
+      }
     }
     const disturb = async (node: ClusterNode): Promise<void> => {
       await waitUntil(() => results.size >= callCount / 4)

@@ -71,7 +71,7 @@ test('the kinds cover each table, and each collection of the group', () => {
   equal([...new Set(covered)].sort(), [...ofGroup, ...ofParts].sort())
 })
 
-for (const [place, [kind, { code = 'memory-full' }]] of Object.entries(stateKinds).entries())
+for (const [place, [kind, { code = 'memory-full' }]] of Object.entries(stateKinds).entries()) {
   test(`${kind}: growth is rejected, a node restarts, and a deletion makes room`, async () => {
     const [first] = nodes
     // Without a majority, the commands would wait for ever.
@@ -102,5 +102,6 @@ for (const [place, [kind, { code = 'memory-full' }]] of Object.entries(stateKind
     await first.call('clear', kind)
     for (const node of nodes) is((await node.call<ReplicaStatus>('status')).divergences, 0)
   })
+}
 
 test.run()

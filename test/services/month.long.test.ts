@@ -139,13 +139,14 @@ class Month {
   async #begin(): Promise<void> {
     const { submit } = this.#group().part('jobs')
     await submit.announce({ labels: [label.command], host: 'host' })
-    for (const [name, { spec }] of Object.entries(jobs))
+    for (const [name, { spec }] of Object.entries(jobs)) {
       await submit.put({
         name,
         spec: { ...spec, command: 'true', keepRuns: 5 },
         condition: 'any',
         by: caller.name,
       })
+    }
     await this.#group()
       .part('locks')
       .submit.$settings({ ttlMsMax: 2 * longMs })
@@ -168,31 +169,35 @@ class Month {
   /** Creates leases that nobody renews. Half of them must end just before a look, and the others just after it. */
   async #abandon(aboutMs: number): Promise<void> {
     const nowMs = this.#cluster.clock.wallMs()
-    for (const ttlMs of [aboutMs - toleranceMs, aboutMs + toleranceMs])
+    for (const ttlMs of [aboutMs - toleranceMs, aboutMs + toleranceMs]) {
       await this.#lease(`${nowMs}+${ttlMs}`, ttlMs, nowMs + ttlMs)
+    }
   }
 
   async #lease(name: string, ttlMs: number, endMs: number): Promise<void> {
-    for (const [kind, create] of Object.entries(kinds))
+    for (const [kind, create] of Object.entries(kinds)) {
       this.#leased.add({ ...(await create(this.#group, name, ttlMs)), name: `${kind} ${name}`, endMs })
+    }
   }
 
   #look(): void {
     const nowMs = this.#cluster.clock.wallMs()
     for (const leased of this.#leased) {
       const isDue = leased.endMs <= nowMs
-      if (leased.exists() === isDue)
+      if (leased.exists() === isDue) {
         this.mistakes.push(
           `${leased.name} ${isDue ? 'exists' : 'is gone'} at ${new Date(nowMs).toISOString()}`,
         )
+      }
       if (isDue && this.#leased.delete(leased)) this.expired += 1
     }
   }
 
   async #measure(): Promise<number> {
     let bytes = 0
-    for await (const chunk of (await this.#group().admin.capture()).snapshot?.chunks ?? [])
+    for await (const chunk of (await this.#group().admin.capture()).snapshot?.chunks ?? []) {
       bytes += chunk.length
+    }
     return bytes
   }
 

@@ -15,7 +15,7 @@ const play = `
   if (other) throw new Error('A second scenario has this name: ' + other[0])
   console.log(await scenario().then(() => 'The scenario passes', String))`
 
-for (const [name, { scenario }] of Object.entries(seededFaults))
+for (const [name, { scenario }] of Object.entries(seededFaults)) {
   test(`the simulation notices ${name}`, async () => {
     const file = await bundleWithFault('services/quorate/simulation/scenarios.ts', name)
     const { stdout, stderr } = spawnSync(
@@ -25,11 +25,13 @@ for (const [name, { scenario }] of Object.entries(seededFaults))
     )
     match(stdout, /^(AssertionError|ServiceError|Error: Not within|Error: This is a bug)/, stdout + stderr)
   })
+}
 
-for (const [name, { report }] of Object.entries(plantedBugs))
+for (const [name, { report }] of Object.entries(plantedBugs)) {
   test(`random seeds notice ${name}`, async () => {
     const file = await bundleWithFault('services/quorate/simulation/simulation.ts', name)
     match(await runSimulation(file, { seeds: 100, shrinkMs: 0 }).then(() => 'All seeds pass', String), report)
   })
+}
 
 test.run()

@@ -156,11 +156,12 @@ class Run {
     await this.expectAgreement()
     for (const [name, given] of Object.entries(keys) as [Name, string | undefined][]) {
       if (this.#rig.values()[name] === interpret(name, given)) continue
-      for (const node of hosts)
+      for (const node of hosts) {
         assert(
           Object.is(interpret(name, await this.#rig.readKey(node, name)), interpret(name, given)),
           `${name} = ${given} is neither taken, nor still in the map of node ${node}`,
         )
+      }
     }
   }
 
@@ -202,10 +203,11 @@ class Run {
   #setInBackground(node: number, name: Name) {
     const value = interpret(name, this.#random.oneIn(4) ? undefined : drawValue(this.#random, name))
     this.trace.push(`  ${name} = ${value} by a command`)
-    if (this.#rig.cluster.services.has(node))
+    if (this.#rig.cluster.services.has(node)) {
       this.#rig
         .set(node, name, value)
         .catch((error) => this.trace.push(`  the command fails: ${error.message}`))
+    }
     return value
   }
 }

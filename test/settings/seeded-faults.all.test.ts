@@ -80,18 +80,20 @@ const faults: Readonly<Record<string, SourceEdit>> = {
 
 const seedsMax = 300
 
-for (const [place, [name, edit]] of Object.entries(faults).entries())
+for (const [place, [name, edit]] of Object.entries(faults).entries()) {
   test(`the random test notices ${name}`, async () => {
     const file = await bundleWithChanges('test/settings/play.ts', `settings-${place}`, [edit])
     const faulty: { playSeed: typeof playSeed } = await import(pathToFileURL(file).href)
     let failure: Error | undefined
-    for (let seed = 1; seed <= seedsMax && failure === undefined; seed++)
+    for (let seed = 1; seed <= seedsMax && failure === undefined; seed++) {
       failure = await faulty.playSeed(seed).then(
         () => undefined,
         (error) => error,
       )
+    }
     console.log(`${name}: ${failure?.message.split('\n')[0]}`)
     match(`${failure?.cause}`, /^AssertionError/)
   })
+}
 
 test.run()

@@ -72,8 +72,9 @@ async function askOnce(nodeid: number, method: string, path: string, body?: obje
 }
 
 async function untilReady(...nodeids: number[]): Promise<void> {
-  for (const nodeid of nodeids)
+  for (const nodeid of nodeids) {
     await waitUntil(async () => (await ask(nodeid, 'GET', '/readyz')).status === 200)
+  }
 }
 
 /** Calls an operation of the lock service, such as `queries/get`, and returns its result. */

@@ -64,8 +64,9 @@ class Writer {
   }
 
   async #write(client: StoreClient, signal: AbortSignal): Promise<void> {
-    for (; !signal.aborted; this.confirmed++)
+    for (; !signal.aborted; this.confirmed++) {
       await client.put(`${this.prefix}${this.confirmed}`, padded(this.confirmed))
+    }
   }
 }
 
@@ -88,8 +89,9 @@ async function backUpUnderLoad(cluster: CorosyncCluster): Promise<ReadonlyMap<st
     stop.abort()
     await Promise.all(writers.map(({ ended }) => ended))
   }
-  for (const { prefix, confirmed } of writers)
+  for (const { prefix, confirmed } of writers) {
     ok(confirmed > (before.get(prefix) ?? confirmed) + 1, `${prefix} wrote nothing during the backup`)
+  }
   return before
 }
 
@@ -111,13 +113,14 @@ test('the restored group has every write that was confirmed before the backup be
     '--token',
     token,
   )
-  for (const client of group.clients)
+  for (const client of group.clients) {
     for (const [prefix, confirmed] of before) {
       const found = new Map<string, string>()
       for await (const { key, value } of client.list(prefix)) found.set(key, value)
       ok(found.size >= confirmed, `${prefix} has ${found.size} of ${confirmed} confirmed keys`)
       for (let count = 0; count < found.size; count++) is(found.get(`${prefix}${count}`), padded(count))
     }
+  }
 })
 
 test.run()

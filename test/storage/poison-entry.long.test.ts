@@ -70,7 +70,7 @@ async function addFive(folder: string, build: typeof machine): Promise<string> {
   return totals.join()
 }
 
-for (const command of ['recurse', 'loop'])
+for (const command of ['recurse', 'loop']) {
   test(`an operator finds the poison of '${command}', and a repair of version 1 saves the group`, async () => {
     const folder = temporaryFolder('poison')
     is(
@@ -88,16 +88,17 @@ for (const command of ['recurse', 'loop'])
     ok(index > 0, log)
     const replayTo = (to: number) => [...quorate, 'replay', data, '--machine', machineFile, '--to', `${to}`]
     match(await run(process.execPath, replayTo(index - 1)), '"total": 5')
-    if (command === 'loop')
+    if (command === 'loop') {
       is(
         (await outcomeOf('timeout', ['-s', 'KILL', '15', process.execPath, ...replayTo(index)])).end,
         'SIGKILL',
       )
-    else
+    } else {
       match(
         (await outcomeOf(process.execPath, replayTo(index))).errors,
         `entry ${index}, in the command 'recurse'`,
       )
+    }
 
     const tooStrict = defineSteps((steps) => steps > 10)
     is(await open(folder, tooStrict, 1).catch(({ code }) => code), 'MachineChanged')
@@ -109,5 +110,6 @@ for (const command of ['recurse', 'loop'])
       '10,10,10',
     )
   })
+}
 
 test.run()

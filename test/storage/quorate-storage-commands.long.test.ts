@@ -55,10 +55,11 @@ const argv = (...args: string[]): string[] => [
 async function cli(...args: string[]) {
   const child = spawn(process.execPath, argv(...args))
   const said = { stdout: '', stderr: '' }
-  for (const name of ['stdout', 'stderr'] as const)
+  for (const name of ['stdout', 'stderr'] as const) {
     child[name].setEncoding('utf8').on('data', (text: string) => {
       said[name] += text
     })
+  }
   const [code] = await once(child, 'close')
   return { code, ...said }
 }

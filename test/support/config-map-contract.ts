@@ -143,8 +143,9 @@ const cases: Readonly<Record<string, (opened: OpenedMap) => Promise<void>>> = {
         await new Promise(setImmediate)
       }
     }
-    for (let last = 6; last <= 60; last += 6)
+    for (let last = 6; last <= 60; last += 6) {
       await Promise.all([count(last - 5, last), checkBeginning(map, last)])
+    }
   },
   async 'after stop, nothing is reported, even if a handler stops its own tracking'({ map, put }) {
     const other = await takeNotes(map, { prefix: 'contract.' })

@@ -130,8 +130,9 @@ export function sampleOf(schema: Schema, field: string, name: string): unknown {
   if (first !== undefined) return sampleOf(first, field, name)
   if (schema.enum !== undefined || 'const' in schema) return schema.enum?.[0] ?? schema.const
   const { properties, required = [], items, format = '', minimum = 1 } = schema
-  if (properties !== undefined)
+  if (properties !== undefined) {
     return Object.fromEntries(required.map((key) => [key, sampleOf(properties[key] as Schema, key, name)]))
+  }
   if (items !== undefined) return [sampleOf(items, field, name)]
   const [type] = [schema.type].flat()
   if (type === 'boolean') return false
@@ -149,12 +150,14 @@ export function sampleOf(schema: Schema, field: string, name: string): unknown {
 export function* fieldsOf(schema: Schema, place: readonly string[] = []): Iterable<Field> {
   const { properties = {}, additionalProperties: others, items, anyOf, oneOf } = schema
   const within = function* (inner: Schema, key: string | null, wrap: Field['fill']): Iterable<Field> {
-    for (const field of fieldsOf(inner, key === null ? place : [...place, key]))
+    for (const field of fieldsOf(inner, key === null ? place : [...place, key])) {
       yield { ...field, fill: (value, name) => wrap(field.fill(value, name), name) }
+    }
   }
   for (const each of anyOf ?? oneOf ?? []) yield* fieldsOf(each, place)
-  for (const [key, inner] of Object.entries(properties))
+  for (const [key, inner] of Object.entries(properties)) {
     yield* within(inner, key, (value, name) => ({ ...(sampleOf(schema, '', name) as object), [key]: value }))
+  }
   if (typeof others === 'object') yield* within(others, null, (value) => ({ A: value }))
   if (items !== undefined) yield* within(items, null, (value) => [value])
   // The document describes the switches `stale` and `keepLease` as strings.
@@ -188,7 +191,8 @@ export function formatTarget(
     search.push(`name=${encode(path[name])}`)
     return '-'
   })
-  for (const [name, values] of Object.entries(query))
+  for (const [name, values] of Object.entries(query)) {
     for (const value of [values].flat()) search.push(`${name}=${encode(value)}`)
+  }
   return `${filled}?${search.join('&')}`
 }

@@ -45,8 +45,9 @@ export async function servePrivileged(
       server.close()
       // The child of each process serves the connection. When it has ended, its parent cleans up.
       const running = processes.filter(({ exitCode }) => exitCode === null)
-      if (running.length > 0)
+      if (running.length > 0) {
         spawnSync('sh', ['-c', killChildren, 'sh', ...running.map(({ pid }) => `${pid}`)])
+      }
       await Promise.all(ends)
       rmSync(folder, { recursive: true })
     },

@@ -24,10 +24,11 @@ export class ScarceTurns implements Disposable {
     this.steps += 1
     this.#stepsInTurn += 1
     this.stepsPerTurnMax = Math.max(this.stepsPerTurnMax, this.#stepsInTurn)
-    if (this.#stepsInTurn === 1)
+    if (this.#stepsInTurn === 1) {
       setImmediate(() => {
         this.#stepsInTurn = 0
       })
+    }
   };
 
   [Symbol.dispose](): void {

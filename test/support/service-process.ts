@@ -96,11 +96,12 @@ export class ServiceProcess implements ControlledProcess {
     ]
     const child = this.#node.spawn(process.execPath, args, { env: { ...process.env, ...env } })
     let hasServed = false
-    for (const input of [child.stdout, child.stderr])
+    for (const input of [child.stdout, child.stderr]) {
       createInterface({ input }).on('line', (line) => {
         hasServed ||= line.includes(' listens on ')
         note(line)
       })
+    }
     child.on('exit', (code, signal) => {
       if (signal === 'SIGKILL') return
       if (hasServed && !(child === this.#stopped && code === 0)) onCrash(signal ?? `exit code ${code}`)

@@ -102,8 +102,9 @@ export const stateKinds: Readonly<Record<string, StateKind>> = {
       const value = wideText(1000)
       await submit.openSession({ id: session, client: session, ttlMs: 1e9, lockDelayMs: 0 })
       const request = { session, value, waitMs: null, reentrant: false, detectDeadlock: false }
-      for (const id of ['holds', 'waits'])
+      for (const id of ['holds', 'waits']) {
         await submit.acquire({ ...request, id, owner: id, wants: [{ lock, mode: 'exclusive' }] })
+      }
       await submit.setValue({ ...hold(number), value })
     },
     async clear(group) {

@@ -54,11 +54,12 @@ export class Visitor {
   }
 
   async #until(nodes: readonly number[], healthy: boolean): Promise<void> {
-    for (const node of nodes)
+    for (const node of nodes) {
       await waitUntil(
         async () => (await this.#isHealthy(node)) === healthy,
         () => this.#describe(node, healthy),
       )
+    }
   }
 
   #fetch(node: number, path: string, init: RequestInit = {}): Promise<Response> {

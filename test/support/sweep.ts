@@ -67,8 +67,9 @@ export class Faults {
         .toLowerCase()
         .trim()} `
     if (rejection === null && !isExact) this.add(`${place} accepts, but changes or should refuse`, value)
-    if (rejection !== null && !names.some((name) => words(rejection).includes(words(name))))
+    if (rejection !== null && !names.some((name) => words(rejection).includes(words(name)))) {
       this.add(`${place} fails without naming the field for`, value, rejection)
+    }
   }
 
   add(fault: string, value: unknown, example = ''): void {
@@ -97,7 +98,7 @@ interface Settings {
 /** Sweeps a zod schema of settings, all of which are numbers. */
 export function sweepSettings(schema: Settings): void {
   const faults = new Faults()
-  for (const field of Object.keys(schema.shape))
+  for (const field of Object.keys(schema.shape)) {
     for (const value of oddNumbers) {
       const { data = {}, error } = schema.safeParse({ [field]: value })
       const rejection = error?.issues.map(({ path, message }) => `${path} ${message}`).join() ?? null
@@ -109,5 +110,6 @@ export function sweepSettings(schema: Settings): void {
         !isSenseless(value, field) && Reflect.get(data, field) === value,
       )
     }
+  }
   faults.assertNone(oddNumbers.length)
 }

@@ -102,8 +102,9 @@ async function download({ binaries, headers }: Packages): Promise<string[]> {
   // The update also fails if a source that we do not need is unreachable. So its error matters only if a download fails.
   const updateOutput = await aptGet('update', '--error-on=any').catch(({ message }: Error) => message)
   try {
-    if (binaries.length > 0)
+    if (binaries.length > 0) {
       await aptGet('install', '--download-only', '--no-install-recommends', ...binaries)
+    }
     if (headers.length > 0) await aptGet('download', ...headers)
   } catch (error) {
     const advice = `Check the network and apt's sources, or install the packages: apt-get install ${names}`

@@ -32,8 +32,9 @@ async function openGroup() {
     log: log.logger,
     limits: { deadlineMs: 60_000 },
   })
-  for (const [name, permissions] of Object.entries(identities))
+  for (const [name, permissions] of Object.entries(identities)) {
     await nodes.createToken(name, { ...permissions, token: name })
+  }
   const send = async (token: string, { method, path, headers, body }: Call): Promise<[number, string]> => {
     const request = { method, headers: { ...headers, authorization: token }, body: body ?? null }
     const response = await fetch(nodes.url(1) + path, request)
@@ -73,14 +74,16 @@ function* callsOf({ method, template: path, schema }: Route): Iterable<Call> {
   }
   const valid = sampleOf(schema, '', 'app/thing')
   const keyed = { 'idempotency-key': path }
-  for (const headers of [keyed, keyed, { 'idempotency-key': 'a b' }, { 'quorate-deadline': '1' }])
+  for (const headers of [keyed, keyed, { 'idempotency-key': 'a b' }, { 'quorate-deadline': '1' }]) {
     yield call(valid, headers)
+  }
   yield call(valid, { 'idempotency-key': 'late', 'quorate-deadline': '1' })
   yield call(sampleOf(schema, '', 'other/thing'), keyed)
   yield call({ body: { $date: 7 } }, { 'content-type': 'application/vnd.quorate+json' })
   yield call({ body: { unknown: 1 } })
-  for (const { place, fill } of fieldsOf(schema))
+  for (const { place, fill } of fieldsOf(schema)) {
     if (place[0] === 'body' && place.length <= 2) yield call(fill([], 'app/thing'))
+  }
 }
 
 /** Drops the clock readings, and the tags that hash them. A message about a header has the option's name. */
@@ -101,7 +104,7 @@ test('a call has the same response, audit and metrics on a WebSocket as over HTT
   for (const route of await readRoutes(plain.url)) {
     const { method, template: path } = route
     if (method !== 'POST' || !/^\/(commands|queries)\/(locks|store|jobs|admin\/time$)/.test(path)) continue
-    for (const token of Object.keys(identities))
+    for (const token of Object.keys(identities)) {
       for (const call of callsOf(route)) {
         const [overHttp, onSocket] = await Promise.all([plain.send(token, call), upgraded.call(token, call)])
         const audit = plain.takeAction()
@@ -112,6 +115,7 @@ test('a call has the same response, audit and metrics on a WebSocket as over HTT
         statuses.add(overHttp[0])
         actions += audit.length
       }
+    }
   }
   equal(await upgraded.countRequests(), await plain.countRequests())
   // Later rejections are omitted until a minute ends, which is not at the same call in both groups.

@@ -27,8 +27,9 @@ test('no weak client can flood the log, or keep the changes of an operator out o
     limits: { deadlineMs: 60_000 },
   })
   const routes = await readRoutes(nodes.url(1))
-  for (const role of ['reader', 'client', 'fencer', 'operator'] as const)
+  for (const role of ['reader', 'client', 'fencer', 'operator'] as const) {
     await nodes.createToken(role, { role, token: role })
+  }
   await nodes.createToken('tenant', { role: 'operator', prefixes: prefixesOf('app/'), token: 'tenant' })
   const headers = { 'content-type': 'application/json' }
   const ask = async (token: string, { path, ...request }: ReturnType<typeof sample>): Promise<number> => {
@@ -42,11 +43,12 @@ test('no weak client can flood the log, or keep the changes of an operator out o
   }
   log.takeOutcomes()
   using socket = await RawSocket.open(nodes.url(1))
-  for (const token of ['', 'unknown', 'reader', 'client', 'fencer', 'tenant'])
+  for (const token of ['', 'unknown', 'reader', 'client', 'fencer', 'tenant']) {
     for (const route of [...routes, ...routes]) {
       await ask(token, sample(route, 7_000))
       await socket.call(route.template, { token, body: sample(route, 0).body })
     }
+  }
   log.assertBounded(['fencer', 'tenant'])
   for (const route of routes.filter(({ role, isRead }) => role === 'operator' && !isRead)) {
     log.takeOutcomes()

@@ -235,18 +235,20 @@ async function sweep<T>(
   for (const [title, call] of calls) {
     const plain = await attempt(clients, call, null)
     if (plain.rejection !== null) faults.add(`${title} refuses plain values`, null, plain.rejection)
-    for (const [field] of [...plain.fields].filter((each) => each[1] === kind))
+    for (const [field] of [...plain.fields].filter((each) => each[1] === kind)) {
       for (const value of values) {
         const { rejection } = await attempt(clients, call, field, value)
         faults.judge(`${title} ${field} at ${url}`, field.split(' '), value, rejection, isExact(value, field))
       }
+    }
   }
   return faults
 }
 
 test('a text reaches its route exactly, or is refused', async () => {
-  for (const url of stage.ways.values())
-    (await sweep(url, 'text', oddTexts, (text) => stage.received.includes(text))).assertNone(1_000)
+  for (const url of stage.ways.values()) {
+    ;(await sweep(url, 'text', oddTexts, (text) => stage.received.includes(text))).assertNone(1_000)
+  }
 })
 
 /** Durations that only the client counts. It may compute them from a clock, so they can have a fraction. */
@@ -277,7 +279,7 @@ test('a number counts exactly, or is refused', async () => {
 test('a missing name or value is not sent as a text', async () => {
   const faults = new Faults()
   await using clients = new Clients(stage.url)
-  for (const [title, call] of calls)
+  for (const [title, call] of calls) {
     for (const [field, kind] of (await attempt(clients, call, null)).fields) {
       // These have a default, or are the keys of an object.
       if (kind !== 'text' || /^(prefix|handler)/.test(field)) continue
@@ -286,6 +288,7 @@ test('a missing name or value is not sent as a text', async () => {
         !stage.received.includes('undefined') && (title !== 'StoreClient.put' || rejection !== null)
       faults.judge(`${title} ${field}`, field.split(' '), undefined, rejection, isExact)
     }
+  }
   faults.assertNone(20)
 })
 

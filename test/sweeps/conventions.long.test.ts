@@ -52,8 +52,8 @@ test('all nouns accept the same verbs, and completion knows them', async () => {
     ['put', 'set'],
     ['add', 'create'],
     ['delete', 'rm', 'del', 'remove', 'revoke', 'unset'],
-  ])
-    for (const { words } of tree.filter(({ command }) => verbs.includes(command.name())))
+  ]) {
+    for (const { words } of tree.filter(({ command }) => verbs.includes(command.name()))) {
       for (const verb of verbs.slice(0, 4)) {
         const noun = words.slice(0, -1)
         is(await readUsage(...noun, verb, '--help'), await readUsage(...words, '--help'))
@@ -61,6 +61,8 @@ test('all nouns accept the same verbs, and completion knows them', async () => {
         is(await run(['complete', '--', ...noun, verb, '--he']), '--help')
         cases++
       }
+    }
+  }
   ok(cases >= 50, `Only ${cases} cases`)
 })
 
@@ -101,19 +103,21 @@ const durations = {
 
 test('each duration option accepts the same units', async () => {
   let cases = 0
-  for (const { words, command } of tree)
+  for (const { words, command } of tree) {
     for (const { flags, long, required, description, parseArg } of command.options) {
       const title = `${words.join(' ')} ${flags}`
       ok(!/-(ms|seconds|bytes|mb)$/.test(`${long}`), `${title} has a unit in its name`)
       const isDuration = /<(duration|s|ms)>|ttl|timeout/.test(flags) || /seconds(?! since)/.test(description)
       if (!required || !isDuration) continue
       match(title, /<duration>$/)
-      for (const [text, ms] of Object.entries({ ...durations, '90': 90_000 }))
+      for (const [text, ms] of Object.entries({ ...durations, '90': 90_000 })) {
         if (parseArg !== undefined) is(parseArg(text, undefined), ms, `${title}: ${text}`)
         // The job's schema parses these, and each field has a range.
         else if (ms >= 60_000) await run([...words, '--replace', `${long}=${text}`, 'units', '--', 'true'])
+      }
       cases++
     }
+  }
   ok(cases >= 14, `Only ${cases} options`)
 })
 
@@ -140,8 +144,9 @@ test('each setting that is a duration or size accepts units, from the CLI and fr
     ['store.bytesMax', '5h'],
     ['locks.ttlMsMax', '2GiB'],
     ['locks.locksMax', '5m'],
-  ] as const)
+  ] as const) {
     is((await finish('config', 'set', name, value)).code, 2, name)
+  }
 })
 
 test('job files accept the same units', async () => {
@@ -150,8 +155,9 @@ test('job files accept the same units', async () => {
 })
 
 test('each command that deletes many things has --dry-run, which changes nothing', async () => {
-  for (const value of ['old', 'new'])
+  for (const value of ['old', 'new']) {
     for (const key of ['dry/a', 'dry/b']) await run(['kv', 'put', key, value])
+  }
   await run(['token', 'create', 'dry', '--role', 'reader'])
   await run(['job', 'add', 'dry', '--', 'true'])
   const readers = ['kv ls', 'kv history dry/a', 'token ls', 'job export']
@@ -170,8 +176,9 @@ test('each command that deletes many things has --dry-run, which changes nothing
     ),
   )
   equal(deleting.map(({ words }) => words.join(' ')).sort(), Object.keys(samples).sort())
-  for (const [name, [args, output, input]] of Object.entries(samples))
+  for (const [name, [args, output, input]] of Object.entries(samples)) {
     match(await run(`${name} --dry-run ${args}`.trim().split(' '), input), output)
+  }
   is(await run(['kv', 'delete', 'dry/a', '--dry-run']), 'dry/a\nWould delete 1 key')
   is((await finish('kv', 'delete', 'dry/a', '--dry-run', '--if-revision', '1')).code, 4)
   is((await finish('kv', 'delete', 'dry/none', '--dry-run')).code, 3)

@@ -78,8 +78,9 @@ const fill = (bytes: number): string[] => [
 function* listInvalid(schema: Schema, count: number): Iterable<string> {
   const { properties = {}, additionalProperties: others, items, anyOf, oneOf } = schema
   for (const each of anyOf ?? oneOf ?? []) yield* listInvalid(each, count)
-  for (const [key, inner] of Object.entries(properties))
+  for (const [key, inner] of Object.entries(properties)) {
     for (const body of listInvalid(inner, count)) yield `{"${key}":${body}}`
+  }
   if (items !== undefined) {
     yield list('{}', count)
     for (const body of listInvalid(items, count)) yield `[${body}]`
@@ -92,21 +93,25 @@ function* listInvalid(schema: Schema, count: number): Iterable<string> {
 test('a list or a record of invalid items gets a short error', async () => {
   for (const route of routes) {
     const count = Math.min((await findBytesMax(route)) / 3 - 100, 65_000)
-    for (const body of listInvalid(route.schema.properties?.['body'] as Schema, count))
+    for (const body of listInvalid(route.schema.properties?.['body'] as Schema, count)) {
       await expectRejection(route, body)
+    }
   }
 })
 
 test('each route rejects the deepest and the widest JSON that fits into its body', async () => {
-  for (const route of routes)
+  for (const route of routes) {
     for (const body of fill(await findBytesMax(route))) await expectRejection(route, body)
-  for (const body of fill(12e6))
+  }
+  for (const body of fill(12e6)) {
     await expectRejection({ method: 'POST', template: '/commands/store/put' }, body, typedJson.mediaType)
+  }
 })
 
 test("etcd's gateway rejects such JSON even in a field that it ignores", async () => {
-  for (const body of [...fill(2e6).slice(0, 3), list('0', 1e6)])
+  for (const body of [...fill(2e6).slice(0, 3), list('0', 1e6)]) {
     await expectRejection({ method: 'POST', template: '/v3/kv/txn' }, `{"other":${body}}`)
+  }
 })
 
 test('the largest valid requests are accepted, also with JSON in their values', async () => {

@@ -136,8 +136,9 @@ test.before(async () => {
   addCommands(await createQuorate(['serve', 'doctor', 'cluster', 'job'], {} as Io), '')
   nodes = await openNodes()
   process.env['QUORATE_URL'] = nodes.url(1)
-  for (const [name, permissions] of Object.entries(identities))
+  for (const [name, permissions] of Object.entries(identities)) {
     await nodes.createToken(name, { ...permissions, token: name })
+  }
   const options = { urls: [nodes.url(1)], token, ...timeouts }
   store = new StoreClient(options)
   jobs = new JobClient(options)
@@ -174,11 +175,12 @@ test('each command that asks, replaces, prunes, forces or has a dry run has case
   equal(found.sort(), Object.keys(cases).sort())
 })
 
-for (const [name, each] of Object.entries(cases))
-  for (const { settings = {}, ...given } of each)
+for (const [name, each] of Object.entries(cases)) {
+  for (const { settings = {}, ...given } of each) {
     test(`${name} ${given.args} as ${given.as ?? 'operator'} ${Object.keys(settings)} fails with ${given.error}`, async () => {
-      for (const [setting, value] of Object.entries(settings))
+      for (const [setting, value] of Object.entries(settings)) {
         equal(await run(`config set ${setting} ${value}`), { code: 0, problems: '' })
+      }
       await using _ = {
         async [Symbol.asyncDispose]() {
           for (const setting of Object.keys(settings)) is((await run(`config unset ${setting}`)).code, 0)
@@ -192,5 +194,7 @@ for (const [name, each] of Object.entries(cases))
       match(real.problems, given.error)
       if (dry) equal(dry, real)
     })
+  }
+}
 
 test.run()

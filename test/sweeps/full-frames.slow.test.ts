@@ -55,11 +55,12 @@ async function sendFullFrame(url: string, route: Route): Promise<number> {
       const name = newest.kind === 'watches' ? 'open' : 'run'
       const operation = newest as unknown as Record<typeof name, (...given: unknown[]) => unknown>
       const code = operation[name]
-      if (!isWrapped)
+      if (!isWrapped) {
         mock.method(operation, name, (...given: unknown[]) => {
           started += 1
           return (async () => code(...given))().finally(turns.step)
         })
+      }
       isWrapped = true
       return prepare.apply(this, given)
     },

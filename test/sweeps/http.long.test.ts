@@ -37,13 +37,14 @@ interface Case {
 }
 
 function* cases(...kinds: Field['kind'][]): Iterable<Case> {
-  for (const route of routes)
+  for (const route of routes) {
     for (const field of fieldsOf(route.schema)) {
       const last = field.place.at(-1) as string
       const names = last === '*' ? ['key'] : last === 'body' ? ['body', 'value'] : [last]
       const title = `${route.method} ${route.template} ${field.place.join('.')}`
       if (kinds.includes(field.kind)) yield { route, field, title, names }
     }
+  }
 }
 
 /** Returns a request with `value` in the field. Adds the fields that jobs and prefixes need: the document lacks these rules. */
@@ -52,8 +53,9 @@ function partsOf({ field }: Case, value: unknown, name: string): Parts {
   if (field.place[1] === 'prefixes') return { ...parts, body: { ...(parts.body as object), role: 'reader' } }
   if (!Object.hasOwn(parts.body ?? {}, 'spec')) return parts
   const { spec, ...body } = parts.body as { spec: { request?: object } }
-  if (spec.request !== undefined && !('urlFile' in spec.request))
+  if (spec.request !== undefined && !('urlFile' in spec.request)) {
     spec.request = { url: 'http://127.0.0.1:1/', ...spec.request }
+  }
   const work =
     'request' in spec || 'handler' in spec ? {} : 'input' in spec ? { handler: name } : { command: 'true' }
   const cron = 'timeZone' in spec && { cron: '0 2 1 1 *' }
@@ -79,9 +81,9 @@ test('each field accepts a plain value, so the other sweeps send requests that a
 test('a text reaches its route exactly, or is refused', async () => {
   const faults = new Faults()
   // A proxy may change a path before the node sees it. So names must be sent in the query there.
-  for (const [way, url] of stage.ways)
-    for (const namesIn of url === stage.url ? (['path', 'query'] as const) : (['query'] as const))
-      for (const each of cases('text'))
+  for (const [way, url] of stage.ways) {
+    for (const namesIn of url === stage.url ? (['path', 'query'] as const) : (['query'] as const)) {
+      for (const each of cases('text')) {
         for (const text of oddTexts) {
           const isInPath = each.field.place[0] === 'path'
           if (url === stage.url && namesIn === 'query' && !isInPath) continue
@@ -99,6 +101,9 @@ test('a text reaches its route exactly, or is refused', async () => {
             stage.received.some((got) => (Buffer.isBuffer(got) ? got.equals(bytesOf(text)) : got === text)),
           )
         }
+      }
+    }
+  }
   faults.assertNone(5_000)
 })
 

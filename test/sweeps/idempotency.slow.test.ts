@@ -142,9 +142,11 @@ async function openLossyProxy() {
   const server = createServer((incoming, response) => {
     const { method, headers, url } = incoming
     const sent = request(`${stage.url}${url}`, { method, headers }, (result) => {
-      if (method === 'GET' || url?.startsWith('/queries'))
+      if (method === 'GET' || url?.startsWith('/queries')) {
         result.pipe(response.writeHead(result.statusCode ?? 502, result.headers))
-      else result.resume().on('end', () => response.destroy())
+      } else {
+        result.resume().on('end', () => response.destroy())
+      }
     })
     incoming.pipe(sent)
   })

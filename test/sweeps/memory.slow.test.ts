@@ -22,8 +22,9 @@ const put = ({ submit }: Stage, key: string, more: object = {}) =>
   submit['store/put']({ key, value, condition: 'any', ttlMs: null, caller, ...more })
 
 function acquire({ submit, state }: Stage, id: string, names: string[], more: object = {}, client = 'ann') {
-  if (!state.locks.sessions.has(client))
+  if (!state.locks.sessions.has(client)) {
     submit['locks/openSession']({ id: client, client, ttlMs: null, lockDelayMs: 0 })
+  }
   const wants = names.map((lock) => ({ lock, mode: 'exclusive' as const }))
   const request = {
     id,
@@ -133,8 +134,8 @@ const listTables = ({ state }: Stage) =>
     ),
   )
 
-for (const [part, ofPart] of Object.entries(steps))
-  for (const [name, step] of Object.entries(ofPart))
+for (const [part, ofPart] of Object.entries(steps)) {
+  for (const [name, step] of Object.entries(ofPart)) {
     test(`${part}: a client's ${name} stop at its default share, which counts what the group counts`, () => {
       const stage = openStage()
       const before = stage.memory.bytes
@@ -149,6 +150,8 @@ for (const [part, ofPart] of Object.entries(steps))
       const excessMax = part === 'store' ? 1.05 : 2
       ok(charged > 0.98 * bytes && charged < excessMax * bytes, `${charged} are charged for ${bytes}`)
     })
+  }
+}
 
 test('the cases fill each table that a client can fill', () => {
   const others = listTables(openStage()).filter(({ name }) => !filledTables.has(name))
@@ -172,8 +175,9 @@ test('a full store leaves room for locks and jobs, and can be emptied', () => {
     fill(stage, (_, name) => put(stage, long(name, 1_000), { ttlMs: 60_000, caller: root })),
     'full',
   )
-  for (const part of ['locks', 'jobs'] as const)
+  for (const part of ['locks', 'jobs'] as const) {
     for (const [place, step] of Object.values(steps[part]).entries()) step(stage, `${place}`)
+  }
   stage.submit['store/deleteFirst']({ range: { from: '' }, caller: root })
   stage.submit['store/compact']({ revision: stage.state.store.revision })
   stage.advance(5_000)

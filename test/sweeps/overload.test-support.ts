@@ -40,8 +40,9 @@ export function sweepAttacks(front: Front): void {
         throw new Error(`${title}, ${name}: ${error.message}`, { cause: error })
       })
       ok(growthMb < growthMbMax[front], `${title}, ${name}: the node has grown by ${Math.round(growthMb)} MB`)
-      if (name === 'unread' && /^(GET |POST \/(queries|watches))\//.test(title) && !statuses.has(200))
+      if (name === 'unread' && /^(GET |POST \/(queries|watches))\//.test(title) && !statuses.has(200)) {
         refused.push(title)
+      }
     }
     ok(rounds > roundsMin[front], `There were only ${rounds} attacks`)
     // The group has no authority at that time, and `quorate cluster` does not manage it.

@@ -34,8 +34,9 @@ let responses: HttpResponse[] = []
 test.before(async () => {
   group = await Neighbours.open()
   routes = await readRoutes(group.nodes.url(1))
-  for (const role of roles)
+  for (const role of roles) {
     tokens[role] = await group.nodes.createToken(role, { role, prefixes: prefixesOf('app/') })
+  }
   runToken = (await group.call<RunInfo>(group.rival, 'queries/jobs/getRun', { run: 1 })).token
 })
 test.after.each(() => {
@@ -54,12 +55,13 @@ interface HttpResponse {
 const titleOf = ({ method, template }: Route): string => `${method} ${template}`
 
 async function start(route: Route, parts: Parts, token: string, namesIn?: 'query') {
-  if (route.method === webSocketMethod)
+  if (route.method === webSocketMethod) {
     return socket.begin(route.template, {
       token,
       body: JSON.stringify(parts.body),
       options: { ...parts.query },
     })
+  }
   const headers = { authorization: token && `Bearer ${token}` }
   const body = await begin(group.nodes.url(1), route, { ...parts, headers }, namesIn)
   return {
@@ -120,8 +122,9 @@ const isOpenTo = ({ role: needed, prefixes, template }: Route, role: Role): bool
 async function plantOwn(): Promise<void> {
   const { replica } = group.nodes.node(1)
   if (replica.status.applied === plantedIndex) return
-  for (const role of ['client', 'operator'] as const)
+  for (const role of ['client', 'operator'] as const) {
     await group.call(tokens[role], 'commands/locks/closeSession', { session: `${role}:${names.own}` })
+  }
   await group.plant(tokens.operator, names.own, 'plain')
   await group.hold(tokens.client, names.own, 'plain')
   plantedIndex = replica.status.applied
@@ -137,12 +140,14 @@ async function sweep(act: (route: Route, fault: (problem: string) => void) => Pr
     await plantOwn()
     const before = JSON.stringify(await group.capture())
     await act(route, (problem) => faults.push(problem))
-    if (JSON.stringify(await group.capture()) !== before)
+    if (JSON.stringify(await group.capture()) !== before) {
       faults.push(`${titleOf(route)} has changed foreign things`)
+    }
   }
   await stirStreams()
-  for (const { title, text } of responses)
+  for (const { title, text } of responses) {
     if (text.includes(secret)) faults.push(`${title} shows ${text.match(`.{0,60}${secret}.{0,20}`)}`)
+  }
   equal(faults, [])
   ok(responses.length > routes.length)
 }
@@ -192,8 +197,9 @@ test('only public routes answer without a token, or with an expired or revoked o
   await sweep(async (route, fault) => {
     for (const [kind, token] of Object.entries({ missing: '', expired, revoked })) {
       const { status, title } = await ask(route, sampleRequest(route, names.foreign, 'rival'), token)
-      if ((status === 401) !== (route.role !== undefined))
+      if ((status === 401) !== (route.role !== undefined)) {
         fault(`${title} answers ${status} to a ${kind} token`)
+      }
     }
   })
 })
@@ -204,13 +210,18 @@ test('a fencer may report a fencing and nothing else, and only an operator may d
   await sweep(async (route, fault) => {
     const request = sampleRequest(route, names.own, 'rival')
     const { status, title } = await ask(route, request, fencer)
-    if ((status !== 403) !== (route.role === undefined || route.template === '/commands/admin/reportFenced'))
+    if (
+      (status !== 403) !==
+      (route.role === undefined || route.template === '/commands/admin/reportFenced')
+    ) {
       fault(`${title} answers ${status}`)
+    }
     if (
       route.template === '/commands/admin/reportFenced' &&
       (await ask(route, request, client)).status !== 403
-    )
+    ) {
       fault(`${title} admits a client`)
+    }
   })
 })
 
@@ -219,10 +230,12 @@ test('a role with prefixes can use its own names where the rule of the route say
     for (const role of roles) {
       const { status, title, text } = await ask(route, sampleRequest(route, names.own, role), tokens[role])
       const isAdmitted = status !== 403
-      if (isAdmitted !== isOpenTo(route, role) || status >= 500 || status === 400)
+      if (isAdmitted !== isOpenTo(route, role) || status >= 500 || status === 400) {
         fault(`${title} answers ${role} with ${status} ${text}`)
-      if (isAdmitted && namesRun(route) && ![404, 410].includes(status))
+      }
+      if (isAdmitted && namesRun(route) && ![404, 410].includes(status)) {
         fault(`${title} admits to ${role} that the foreign run exists`)
+      }
     }
   })
 })
@@ -251,7 +264,7 @@ test('each field refuses a foreign name, in the same words whether it exists or 
       if (route.role === undefined) continue
       const isSession = place.endsWith('.session')
       const isPlain = plainTexts.has(place) || (route.isRead && plainTexts.has(`read ${field.place[1]}`))
-      for (const role of fieldRoles)
+      for (const role of fieldRoles) {
         for (const namesIn of place.startsWith('path.') ? [undefined, 'query' as const] : [undefined]) {
           const askFor = async (name: string): Promise<HttpResponse> => {
             const parts = complete(route, field.fill(isSession ? `rival:${name}` : name, names.own), role)
@@ -261,19 +274,24 @@ test('each field refuses a foreign name, in the same words whether it exists or 
           if (isPlain) continue
           // The status 400 means that the field takes no names, but a time, for example.
           if (status !== 403 && status !== 400) fault(`${title} answers ${role} with ${status} ${text}`)
-          if ((await askFor(names.unused)).text.replaceAll(names.unused, names.foreign) !== text)
+          if ((await askFor(names.unused)).text.replaceAll(names.unused, names.foreign) !== text) {
             fault(`${title} tells ${role} whether the name exists`)
+          }
         }
+      }
     }
   })
 })
 
 test('a search finds nothing foreign', async () => {
   await sweep(async (route) => {
-    for (const { place, kind, fill } of fieldsOf(route.schema))
-      if (route.isRead && place[0] !== 'path' && kind === 'text')
-        for (const text of ['', 'app', 'app.', secret.slice(0, -1)])
+    for (const { place, kind, fill } of fieldsOf(route.schema)) {
+      if (route.isRead && place[0] !== 'path' && kind === 'text') {
+        for (const text of ['', 'app', 'app.', secret.slice(0, -1)]) {
           await ask(route, complete(route, fill(text, names.own), 'operator'), tokens.operator)
+        }
+      }
+    }
   })
 })
 

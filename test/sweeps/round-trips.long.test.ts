@@ -106,7 +106,7 @@ test('what is stored comes back exactly, or is refused', async () => {
   for (const [way, url] of stage.ways) {
     process.env['QUORATE_URL'] = url
     await using clients = new Clients(url)
-    for (const [title, trip] of Object.entries(trips))
+    for (const [title, trip] of Object.entries(trips)) {
       for (const text of oddTexts) {
         const judge = (rejection: string | null, found: readonly unknown[]): void =>
           faults.judge(
@@ -124,6 +124,7 @@ test('what is stored comes back exactly, or is refused', async () => {
               : faults.add(`${title}, ${way}, fails for`, text, message),
         )
       }
+    }
   }
   faults.assertNone(400)
 })

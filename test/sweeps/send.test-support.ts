@@ -50,8 +50,9 @@ export async function begin(
 export async function send(...request: Parameters<typeof begin>): Promise<HttpResponse> {
   const response = await begin(...request)
   const status = response.statusCode ?? 0
-  if (response.headers['content-type']?.startsWith('application/json'))
+  if (response.headers['content-type']?.startsWith('application/json')) {
     return { status, body: JSON.parse(await text(response)) }
+  }
   response.destroy()
   return { status, body: undefined }
 }

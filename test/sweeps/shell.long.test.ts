@@ -64,13 +64,14 @@ const otherNames: Readonly<Record<string, string>> = {
 }
 
 function* fields(): Iterable<Field> {
-  for (const leaf of commands)
+  for (const leaf of commands) {
     for (const own of [...leaf.command.registeredArguments, ...leaf.command.options] as Field['own'][]) {
       if ('flags' in own && !own.required) continue
       const title = `${leaf.words.join(' ')} ${'flags' in own ? own.flags : `<${own.name()}>`}`
       const names = [own.name(), otherNames[own.name()] ?? own.name()]
       yield { ...leaf, own, title, names, kind: kindOf(own, title) }
     }
+  }
 }
 
 function kindOf(own: Field['own'], title: string): Field['kind'] {
@@ -158,8 +159,9 @@ test('a text reaches its route exactly, or is refused', async () => {
         field.kind !== 'text' ||
         !asksNodes(field) ||
         /^(lock run|kv follow --exec) <command>$/.test(field.title)
-      )
+      ) {
         continue
+      }
       for (const text of texts) {
         // `config set` sends no value for a setting that does not exist.
         const name = field.title === 'config set <value>' ? 'locks.ttlMsMax' : stage.newName()

@@ -109,10 +109,11 @@ export class StalledNode implements AsyncDisposable {
     const socket = await this.openWebSocket()
     socket.webSocket.on('error', () => {})
     this.#disconnects.push(() => socket.webSocket.terminate())
-    for (let left = count; left > 0; left--)
+    for (let left = count; left > 0; left--) {
       void socket.begin(path, { token, body, options: { holdMs } }).then(({ status }) => {
         if (status !== 0) this.outcomes.add(`${status}`)
       })
+    }
   }
 
   async stallGrpc({ grpcPath, bytes, takesStream }: EtcdTarget, token: string, count: number): Promise<void> {

@@ -22,13 +22,14 @@ const machine = defineMachine({
   reducers: {
     /** Replaces 8 MB of rows. */
     rewrite({ rows }, round, ctx) {
-      for (let row = 0; row < 2_000; row++)
+      for (let row = 0; row < 2_000; row++) {
         rows.set(
           `${row}`,
           Array(400)
             .fill(1e9 + round)
             .join(''),
         )
+      }
       ctx.emit(`${round}`.padEnd(100_000))
     },
     enter({ isOpen }, _, ctx) {
@@ -92,8 +93,9 @@ const node = await openNode(combineServices({ name: 'stalls', version: 1, parts 
 })
 await node.replica.ready()
 // The token of each client is its name.
-for (const name of ['ann', 'bob', 'cat', 'dan'])
+for (const name of ['ann', 'bob', 'cat', 'dan']) {
   await node.service.identities.addToken(name, name, { role: 'operator' })
+}
 // Over loopback, the kernel would take megabytes of each unread response. At this socket it takes little, as in a network.
 const path = `\0quorate-stalls-${randomUUID()}`
 for (const event of ['connection', 'http2']) {

@@ -53,7 +53,7 @@ const largeValue = (round: number): string => `${round}`.padEnd(1_500_000)
 const putLargeValue: Change = (node, round) => putAll(node, [{ key: 'app/large', value: largeValue(round) }])
 
 const putMediumValues: Change = async (node, round) => {
-  for (let part = 0; part < 4; part++)
+  for (let part = 0; part < 4; part++) {
     await putAll(
       node,
       Array.from({ length: 100 }, (_, key) => ({
@@ -61,6 +61,7 @@ const putMediumValues: Change = async (node, round) => {
         value: `${round}`.padEnd(14_000),
       })),
     )
+  }
 }
 
 /** The key `app/large` is the oldest below `app`, so it holds etcd's lock. Each round has a new lease that waits. */
@@ -247,8 +248,9 @@ async function listKinds(): Promise<Map<string, { readonly isPoll: boolean }>> {
     const isPoll = schema.properties?.['query']?.properties?.['holdMs'] !== undefined
     const isStream = /^\/(watches|events)\b/.test(template)
     const isHandWritten = !isOperation({ method: 'POST', template })
-    if (isHandWritten || (method === 'POST' && (isPoll || isStream)))
+    if (isHandWritten || (method === 'POST' && (isPoll || isStream))) {
       found.set(`${method} ${template}`, { isPoll })
+    }
   }
   return found
 }
@@ -276,16 +278,18 @@ async function play(node: StalledNode, each: Case): Promise<void> {
   const playRound = async (round: number, clients: readonly string[], calls: number): Promise<void> => {
     const more = await change(node, round)
     await node.untilStoreHasRoom()
-    for (const token of clients)
+    for (const token of clients) {
       await stall(node, kind, each.input && { ...each.input, ...more }, token, calls)
+    }
     await probe(node)
     await node.untilIdle()
     hasStalled ||= (await readCallMemory(node)) > 0
   }
   await prepareLocks(node)
   // A flood would make the node disconnect the first calls, and so free their states.
-  for (let round = 0; round < rounds; round++)
+  for (let round = 0; round < rounds; round++) {
     await playRound(round, [tokens[round % tokens.length] as string], 2)
+  }
   const afterRoundsMib = await node.ask('memory')
   await playRound(rounds, tokens, count)
   ok(each.isTooLarge || hasStalled, 'No call of this case has stalled')

@@ -77,7 +77,7 @@ test('a command that fails after its first change is in doubt', async () => {
     /^\/commands\/(admin|cluster)\//.test(template),
   )
   const inDoubt = new Set<string>()
-  for (const route of routes)
+  for (const route of routes) {
     for (let step = 1; ; step++) {
       await using cluster = await openCluster()
       const parts = sampleOf(route.schema, '', 'sample') as Parts
@@ -92,10 +92,11 @@ test('a command that fails after its first change is in doubt', async () => {
       is(status, 504, `step ${step} of ${route.template} has the status ${status}`)
       inDoubt.add(route.template)
     }
+  }
   equal([...inDoubt].sort(), Object.keys(bodies))
 })
 
-for (const group of ['members', 'cluster'])
+for (const group of ['members', 'cluster']) {
   test(`\`${group} remove\` survives a slow round that it has caused`, async () => {
     let completed = 0
     for (let step = 1; ; step++) {
@@ -113,5 +114,6 @@ for (const group of ['members', 'cluster'])
     }
     ok(completed > 0)
   })
+}
 
 test.run()

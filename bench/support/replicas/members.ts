@@ -63,8 +63,9 @@ export class Members {
   /** @throws {Error} the replicas have applied different numbers of writes */
   async check(): Promise<void> {
     const counts = await Promise.all(this.#nodeids.map((nodeid) => this.ask<number>(nodeid, 'writes')))
-    if (new Set(counts).size !== 1)
+    if (new Set(counts).size !== 1) {
       throw new Error(`The replicas applied different numbers of writes: ${counts}`)
+    }
   }
 
   async end(): Promise<void> {

@@ -90,8 +90,9 @@ export class Servers {
   async kill(node: ClusterNode): Promise<void> {
     const child = this.#running.get(node) as ChildProcess
     this.#running.delete(node)
-    if (!child.kill('SIGKILL'))
+    if (!child.kill('SIGKILL')) {
       throw new Error(`The server of node ${node.id} had already ended: ${this.#lastOutput(node)}`)
+    }
     await once(child, 'exit')
   }
 

@@ -18,7 +18,7 @@ function App() {
     client.setToken(name === null ? null : () => fetchToken(name))
     setUser(name)
   }
-  if (user === null)
+  if (user === null) {
     return (
       <form action={(form) => changeUser(`${form.get('name')}`)}>
         <h1>Seats</h1>
@@ -28,6 +28,7 @@ function App() {
         <button type="submit">Log in</button>
       </form>
     )
+  }
   return (
     <>
       <header>

@@ -180,8 +180,9 @@ export const connectAdmin = (nodes: Nodes): AdminClient =>
 
 /** C4.7 of docs/internals/calls.md. A setting of one node, which names that node, must change even without a majority. */
 function isNumberedInAdmin(name: string, input: unknown): boolean {
-  if (name === 'setSetting' || name === 'unsetSetting')
+  if (name === 'setSetting' || name === 'unsetSetting') {
     return (input as { readonly node?: number } | undefined)?.node === undefined
+  }
   return ['drain', 'resume', 'holdUpgrades', 'releaseUpgrades', 'revoke', 'enableTls', 'disableTls'].includes(
     name,
   )

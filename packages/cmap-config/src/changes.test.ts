@@ -29,8 +29,9 @@ function settled(...entries: CmapEntry[]): KnownEntries {
 
 test('several changes of a key become one difference, from the reported value to the newest one', () => {
   const known = settled(entry('k', 1), entry('b', 1))
-  for (const each of [change(1, 2), change(2, 3), change(1, undefined, 'b'), change(undefined, 7, 'a')])
+  for (const each of [change(1, 2), change(2, 3), change(1, undefined, 'b'), change(undefined, 7, 'a')]) {
     known.take(each)
+  }
   equal(shown(known.flush()), [
     ['a', undefined, 7],
     ['b', 1, undefined],
@@ -181,8 +182,9 @@ test('changes are read in order, whether the reader waits for them or not', asyn
 
 test('too many unread sets of changes are joined into one, and later sets follow it', async () => {
   const unread = new UnreadChanges(2)
-  for (const each of [set('a', 1, 2), set('b', 1, undefined), set('a', 2, 3), set('a', 3, 4)])
+  for (const each of [set('a', 1, 2), set('b', 1, undefined), set('a', 2, 3), set('a', 3, 4)]) {
     unread.push(each)
+  }
   equal(await read(unread, 2), [
     ['set', 'a 1 3', 'b 1 undefined'],
     ['set', 'a 3 4'],

@@ -140,11 +140,13 @@ export class UnreadChanges {
       const changes = this.#unread.shift()
       if (changes !== undefined) yield changes
       else if (this.#error !== undefined) throw this.#error
-      else if (this.#ended) return
-      else
+      else if (this.#ended) {
+        return
+      } else {
         await new Promise<void>((resolve) => {
           this.#wake = resolve
         })
+      }
     }
   }
 }

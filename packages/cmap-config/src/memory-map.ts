@@ -42,8 +42,9 @@ export class MemoryMap implements WritableMap {
 
   async delete(key: string): Promise<void> {
     checkType('cmap_delete', 'key', key, 'string')
-    if (!this.#entries.has(key))
+    if (!this.#entries.has(key)) {
       throw new CorosyncError('CS_ERR_NOT_EXIST', 'delete', `The map has no key "${key}".`)
+    }
     this.#apply([[key, undefined]], 'set')
   }
 

@@ -24,13 +24,15 @@ class Replica {
   tune(changes: { limits?: object; timeouts?: object }): void {
     this.calls += 1
     const next = structuredClone(this.bounds)
-    for (const part of ['limits', 'timeouts'] as const)
+    for (const part of ['limits', 'timeouts'] as const) {
       for (const [name, value] of Object.entries(changes[part] ?? {})) {
         if (!(name in this.opened[part])) throw new Error(`there is no ${part}.${name}`)
         next[part][name] = value ?? (this.opened[part][name] as number)
       }
-    if ((next.limits['open'] as number) > (next.limits['room'] as number))
+    }
+    if ((next.limits['open'] as number) > (next.limits['room'] as number)) {
       throw new Error('room is too small')
+    }
     this.bounds = next
   }
 }

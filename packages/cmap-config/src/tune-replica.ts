@@ -140,9 +140,10 @@ class Tuner {
     } catch (error) {
       return error instanceof Error ? error.message : `${error}`
     }
-    for (const [path, value] of settings)
+    for (const [path, value] of settings) {
       if (value === undefined) this.#applied.delete(path)
       else this.#applied.add(path)
+    }
     return null
   }
 }

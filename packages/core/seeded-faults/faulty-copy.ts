@@ -66,10 +66,11 @@ export function faultyText(fault: SeededFault, file: string): string {
   let source = readFileSync(join(sources, file), 'utf8')
   for (const { text, becomes = '' } of changesOf(fault).filter((change) => change.file === file)) {
     const times = source.split(text).length - 1
-    if (times !== 1)
+    if (times !== 1) {
       throw new Error(
         `The seeded fault '${fault}' replaces a string that occurs ${times} times in packages/core/src/${file}, and must occur once:\n${text}\nBring packages/core/seeded-faults up to date with that file.`,
       )
+    }
     source = source.replace(text, () => becomes)
   }
   return source
@@ -112,9 +113,10 @@ async function compile(fault: SeededFault, path: string): Promise<string> {
       },
     ],
   })
-  if (notLoaded.size > 0)
+  if (notLoaded.size > 0) {
     throw new Error(
       `${path} does not load ${[...notLoaded].join()}, which the seeded fault '${fault}' changes.`,
     )
+  }
   return outputFiles[0]?.text ?? ''
 }

@@ -38,10 +38,11 @@ function nearest(name: string, known: readonly string[]): string | undefined {
 
 /** Throws `BadOption` if `given` is none of the `choices`. `name` is the subject of the message. */
 export function checkChoice<T>(name: string, given: T, choices: readonly T[]): void {
-  if (!choices.includes(given))
+  if (!choices.includes(given)) {
     badOption(
       `${name} must be ${choices.map((choice) => inspect(choice)).join(' or ')} (got ${inspect(given)})`,
     )
+  }
 }
 
 /**

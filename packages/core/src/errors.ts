@@ -156,10 +156,11 @@ export function isolated(act: () => void): void {
 
 /** Returns the message of a thrown value, which may be anything, to quote it in another message. */
 export function messageOf(thrown: unknown): string {
-  if (isError(thrown))
+  if (isError(thrown)) {
     return typeof thrown.message === 'string'
       ? thrown.message || reasonOf(thrown)
       : 'an error whose message is not text'
+  }
   return typeof thrown === 'object'
     ? inspect(thrown, { depth: 1, breakLength: Number.POSITIVE_INFINITY })
     : String(thrown)

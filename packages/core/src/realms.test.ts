@@ -51,7 +51,7 @@ const replica = await openReplica({ machine, group: 'realms', transport, voters:
 replica.on('warning', () => {})
 test.after(() => replica.close())
 
-for (const [source, own] of Object.entries(samples))
+for (const [source, own] of Object.entries(samples)) {
   test(`${source} can be an input, a result, and a part of the state`, async () => {
     equal(encode(foreign(source)), encode(own))
     equal(await replica.submit.echo(foreign(source)), own)
@@ -60,6 +60,7 @@ for (const [source, own] of Object.entries(samples))
     equal(encode(replica.state.kept), encode(own))
     equal([asJson(foreign(source)), asText(foreign(source))], [asJson(own), asText(own)])
   })
+}
 
 test('a Map that a reducer has stored is frozen, and changes to it are undone', async () => {
   await replica.submit.keep('new Map([["a", { count: 1 }]])')
@@ -69,8 +70,9 @@ test('a Map that a reducer has stored is frozen, and changes to it are undone', 
 })
 
 test('instances of classes are still refused', async () => {
-  for (const source of ['new (class Account {})()', 'new (class Object {})()', '/a/', 'new Int8Array(1)'])
+  for (const source of ['new (class Account {})()', 'new (class Object {})()', '/a/', 'new Int8Array(1)']) {
     throws(() => encode(foreign(source)), /is an instance of/)
+  }
 })
 
 test('a frozen Map cannot be adopted, and the error says so', async () => {

@@ -25,10 +25,12 @@ export function checkObject<Value>(
   value: Value,
   handlers: readonly (keyof Value & string)[] = [],
 ): void {
-  if (typeof value !== 'object' || value === null || Symbol.iterator in value)
+  if (typeof value !== 'object' || value === null || Symbol.iterator in value) {
     rejectArgument(call, `${name} must be an object`, value)
-  for (const field of handlers)
+  }
+  for (const field of handlers) {
     if (value[field] !== undefined) checkType(call, field, value[field], 'function')
+  }
 }
 
 /** Returns the entry of `table` for a member of an enumeration. */
@@ -48,7 +50,8 @@ export function encodeFlags(
   flags: readonly string[],
   bits: Readonly<Record<string, number>>,
 ): number {
-  if (!Array.isArray(flags) || flags.length === 0)
+  if (!Array.isArray(flags) || flags.length === 0) {
     rejectArgument(call, 'flags must be an array of at least one flag', flags)
+  }
   return flags.reduce((mask, flag) => mask | lookUp(call, 'A flag', flag, bits), 0)
 }

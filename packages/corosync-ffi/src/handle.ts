@@ -83,8 +83,9 @@ export abstract class Handle<Receiver = unknown> implements AsyncDisposable {
 
   set context(value: bigint) {
     const name = `${this.#options.prefix}_context_set`
-    if (typeof value !== 'bigint' || value !== BigInt.asUintN(64, value))
+    if (typeof value !== 'bigint' || value !== BigInt.asUintN(64, value)) {
       rejectArgument(name, 'context must be an unsigned bigint of 64 bits', value)
+    }
     this.call(name, value)
   }
 
@@ -246,10 +247,12 @@ export abstract class Handle<Receiver = unknown> implements AsyncDisposable {
   }
 
   #requireIdle(call: string): void {
-    if (this.#state === 'closed')
+    if (this.#state === 'closed') {
       throw new CorosyncError('CLOSED', call, 'The connection was closed, or its daemon has died.')
-    if (this.#state === 'busy')
+    }
+    if (this.#state === 'busy') {
       throw new CorosyncError('CS_ERR_TRY_AGAIN', call, 'Another thread is using the handle. Try again.')
+    }
   }
 }
 

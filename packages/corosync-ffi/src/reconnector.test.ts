@@ -53,7 +53,7 @@ test('if the first connection fails, `open` fails and does not try again', async
 })
 
 // The user of a channel learns during `resume` that it is a member again. It must also learn that this is over.
-for (const how of ['ends', 'fails'] as const)
+for (const how of ['ends', 'fails'] as const) {
   test(`a new connection that ${how} during \`resume\` is reported, even with the same error as before`, async () => {
     const resume = async (): Promise<void> => (how === 'ends' ? end() : Promise.reject(gone()))
     const { reconnector, events, end } = reconnectorWith({}, { resume }, {})
@@ -63,6 +63,7 @@ for (const how of ['ends', 'fails'] as const)
     await reconnector.close()
     is(events.filter((event) => event === 'down CS_ERR_LIBRARY').length, 2)
   })
+}
 
 test('attempts go on after errors, and each kind of error is reported once', async () => {
   const refuse = (code: 'CS_ERR_LIBRARY' | 'CS_ERR_ACCESS') => ({

@@ -29,10 +29,11 @@ export function sendUnixDatagram(name: string, bytes: Uint8Array): void {
 export function unixAddress(name: string): Uint8Array {
   const path = Buffer.from(name.startsWith('@') ? `\0${name.slice(1)}` : `${name}\0`)
   const nameBytes = path.length - 1
-  if (nameBytes > nameBytesMax)
+  if (nameBytes > nameBytesMax) {
     throw new Error(
       `The name of the socket has ${nameBytes} bytes, and at most ${nameBytesMax} are possible: ${name}`,
     )
+  }
   return Buffer.concat([new Uint8Array(Uint16Array.of(afUnix).buffer), path])
 }
 

@@ -87,8 +87,9 @@ async function unreadOf(stats: CmapConnection, queue: string): Promise<Consumer>
     return { pid, name, queued }
   } catch (error) {
     // The connection was closed after it was listed.
-    if (error instanceof CorosyncError && error.code === 'CS_ERR_NOT_EXIST')
+    if (error instanceof CorosyncError && error.code === 'CS_ERR_NOT_EXIST') {
       return { pid, name: '', queued: 0 }
+    }
     throw error
   }
 }

@@ -244,10 +244,11 @@ export class Cpg extends Handle<CpgReceiver> {
     const name = 'cpg_mcast_joined'
     this.#requireJoined(name)
     const length = this.#iovecs.fill(Array.isArray(bytes) ? bytes : [bytes as Uint8Array])
-    if (length > this.atomicBytesMax)
+    if (length > this.atomicBytesMax) {
       throw new RangeError(
         `The message has ${length} bytes, and at most ${this.atomicBytesMax} can be sent in one piece. Split it.`,
       )
+    }
     const { memory, count } = this.#iovecs
     const sent = this.send(name, lookUp(name, 'guarantee', guarantee, guarantees), memory, count)
     this.#iovecs.clear()

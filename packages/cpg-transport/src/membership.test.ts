@@ -75,8 +75,9 @@ test('a confchg belongs to a ring change if it reports nodes that came or went',
   const listed = (reason: CpgReason) => ({ ...self, reason })
   const change = (reason: CpgReason) => ({ group: 'g', members: [], joined: [], left: [listed(reason)] })
   for (const reason of ['NODEDOWN', 'NODEUP'] as const) is(groupChange(change(reason)).ringChanging, true)
-  for (const reason of ['JOIN', 'LEAVE', 'PROCDOWN'] as const)
+  for (const reason of ['JOIN', 'LEAVE', 'PROCDOWN'] as const) {
     is(groupChange(change(reason)).ringChanging, false)
+  }
   const both = { group: 'g', members: [], joined: [listed('NODEUP')], left: [listed('NODEDOWN')] }
   const { joined, left } = groupChange(both)
   equal([joined, left], [[listed('NODEUP')], [{ ...self, reason: 'node-lost' }]])

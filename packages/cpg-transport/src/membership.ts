@@ -154,8 +154,9 @@ export class Membership {
   /** Sends the queued messages, leaves the group and frees the handles, all within 15 s, even if the daemon hangs. */
   async close(): Promise<void> {
     const endMs = performance.now() + flushTimeoutMs
-    while (this.#phase === 'member' && !this.#queue.empty && performance.now() < endMs)
+    while (this.#phase === 'member' && !this.#queue.empty && performance.now() < endMs) {
       await sleep(flushPauseMs)
+    }
     this.#phase = 'over'
     this.#retry.stop()
     this.#direct?.close()
@@ -216,8 +217,9 @@ export class Membership {
       for (const bytes of frame.messages) this.#emit({ type: 'message', from: message.from, bytes })
     }
     if (frame?.type === 'fragment') this.#deliverFragment(message.from, frame)
-    if (frame?.type === 'announcement' && this.#phase === 'member')
+    if (frame?.type === 'announcement' && this.#phase === 'member') {
       this.#direct?.announced(message.from, frame)
+    }
     if (this.#queue.needsFlush) this.#flushSoon()
   }
 

@@ -198,8 +198,9 @@ export class VoteQuorum extends Handle {
    * @throws {CorosyncError} `CS_ERR_NOT_EXIST`: the cluster has never seen the node `nodeid`
    */
   info(nodeid: number = localNode): VoteQuorumInfo {
-    if (typeof nodeid !== 'number' || nodeid !== nodeid >>> 0)
+    if (typeof nodeid !== 'number' || nodeid !== nodeid >>> 0) {
       rejectArgument('votequorum_getinfo', 'nodeid must be an unsigned integer of 32 bits', nodeid)
+    }
     const memory = new Uint8Array(infoBytes)
     this.call('votequorum_getinfo', nodeid, memory)
     const words = new Uint32Array(memory.buffer, 0, 9)

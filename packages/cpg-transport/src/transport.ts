@@ -58,8 +58,9 @@ export function cpgTransport({
     if (Number.isSafeInteger(bound) && bound >= least) continue
     throw new RangeError(`${name} must be a whole number of at least ${least} (got ${bound})`)
   }
-  if (!Number.isInteger(directPort) || directPort < 0 || directPort > 65_535)
+  if (!Number.isInteger(directPort) || directPort < 0 || directPort > 65_535) {
     throw new RangeError(`directPort must be between 0 and 65535 (got ${directPort})`)
+  }
   return {
     join: async (group, listener, direct) => {
       checkJoin(group, listener, direct)
@@ -123,7 +124,8 @@ async function nodeid(): Promise<number> {
 async function configuredNodes(): Promise<number[]> {
   await using cmap = await CmapConnection.open()
   const nodeids: number[] = []
-  for (const key of await cmap.keysOnThread('nodelist.node.'))
+  for (const key of await cmap.keysOnThread('nodelist.node.')) {
     if (key.endsWith('.nodeid')) nodeids.push(await cmap.getOnThread(key, 'uint32'))
+  }
   return nodeids.sort((a, b) => a - b)
 }

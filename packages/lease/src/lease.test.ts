@@ -18,7 +18,7 @@ const questions: Readonly<Record<string, (signal: AbortSignal) => void>> = {
   throwIfAborted: (signal) => throws(() => signal.throwIfAborted(), /lapsed/),
 }
 
-for (const [name, ask] of Object.entries(questions))
+for (const [name, ask] of Object.entries(questions)) {
   test(`\`${name}\` reads the clock, also for a lease within another one`, () => {
     for (const derive of [(lease: Lease) => lease, (lease: Lease) => new Lease({ within: [lease] })]) {
       const { time, lease } = manualLease()
@@ -32,6 +32,7 @@ for (const [name, ask] of Object.entries(questions))
       is(events, 1)
     }
   })
+}
 
 test('the signal fires by itself, at the end of the last renewal', async () => {
   const lease = new RenewableLease(fromNow(600_020), { graceMs: 600_000, reason })

@@ -166,12 +166,13 @@ function useTitle(tab = ''): void {
 /** Says what is wrong. If nothing is wrong, only the overview says so. */
 function Standing({ showsOk }: { readonly showsOk: boolean }): JSX.Element | null {
   const standing = status.value?.standing
-  if (isDisconnected.value)
+  if (isDisconnected.value) {
     return (
       <p class="standing bad" role="alert">
         No node responds. This page shows what was last known, and continues to try.
       </p>
     )
+  }
   if (standing === undefined || (standing.ok && !showsOk)) return null
   const level = status.value?.problems.length === 0 ? 'good' : status.value?.quorum ? 'warn' : 'bad'
   return (

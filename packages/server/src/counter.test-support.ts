@@ -19,8 +19,9 @@ export const counter = defineMachine({
   initial: () => ({ value: 0 }),
   reducers: {
     add(state, by: number) {
-      if (state.value + by > state.settings.most)
+      if (state.value + by > state.settings.most) {
         throw new Rejection('too-high', 'The counter is full', { most: state.settings.most })
+      }
       state.value += by
       return state.value
     },

@@ -73,8 +73,9 @@ export class Contents {
   archive(segment: number, lastBatch: number): boolean {
     const { owner, snapshot, archives } = this.#head
     const isArchived = owner !== null && this.#record !== null
-    if (isArchived)
+    if (isArchived) {
       this.#head.archives = [...archives, { segment, lastBatch, snapshot: snapshot?.id ?? null }]
+    }
     this.#head.owner = null
     this.#head.snapshot = null
     this.#record = null
@@ -96,8 +97,9 @@ export class Contents {
     if (begin !== undefined) run({ kind: 'begin', value: { index: begin.index, chain: begin.chain } })
     if (truncate !== undefined) run({ kind: 'truncate', value: this.#positionAt(truncate) })
     for (const entry of append) run({ kind: 'entry', value: entry })
-    if (forget !== undefined && forget > this.#head.start.index)
+    if (forget !== undefined && forget > this.#head.start.index) {
       run({ kind: 'forget', value: this.#positionAt(forget) })
+    }
     return encoded
   }
 

@@ -38,8 +38,9 @@ async function writeSome(path: string): Promise<void> {
   await written(first, { archive: true, owner, record: record(1) })
   const log = entries(60)
   await written(first, { append: log.slice(0, 20) })
-  for (const place of [0, 1, 2])
+  for (const place of [0, 1, 2]) {
     await written(first, { chunk: { offset: place * 900, bytes: new Uint8Array(900).fill(place) } })
+  }
   await written(first, { snapshot: { index: 3, chain: (log[2] as (typeof log)[0]).chain } })
   await first.close()
   const second = await openStorage({ path })
@@ -103,7 +104,7 @@ test('a flipped bit in an unused sector is reported as damage or has no effect',
   folder: { path },
 }) => {
   const whole = await contentOf(path)
-  for (const name of readdirSync(join(path, 'storage')).filter((each) => each.endsWith('.log')))
+  for (const name of readdirSync(join(path, 'storage')).filter((each) => each.endsWith('.log'))) {
     for (const at of [600_000, 4_000_000]) {
       const file = join(path, 'storage', name)
       if (readFileSync(file).length <= at) continue
@@ -111,6 +112,7 @@ test('a flipped bit in an unused sector is reported as damage or has no effect',
       await isReported(path, whole, `byte ${at} of ${name}`)
       flip(file, at)
     }
+  }
 })
 
 test('zeros in the place of a confirmed batch are reported as damage if other batches follow', async ({
@@ -127,7 +129,7 @@ test('a missing or truncated file is reported as damage', async ({ folder }) => 
   const whole = await contentOf(folder.path)
   const names = readdirSync(join(folder.path, 'storage')).filter((name) => name !== 'format.json')
   // Leave out the last segment, which was prepared but not used.
-  for (const name of names.filter((each) => each !== '0000000005.log'))
+  for (const name of names.filter((each) => each !== '0000000005.log')) {
     for (const change of ['missing', 'cut']) {
       const path = folder.copy(`${name}-${change}`)
       const file = join(path, 'storage', name)
@@ -136,6 +138,7 @@ test('a missing or truncated file is reported as damage', async ({ folder }) => 
       const what = `${name}, ${change}`
       assert.ok(await isReported(path, whole, what), `the damage is not reported: ${what}`)
     }
+  }
 })
 
 test.run()

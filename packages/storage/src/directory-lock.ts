@@ -63,8 +63,9 @@ export async function lockDirectory(
       if (other === undefined) return lock
       // If the other socket is older, we give up. If it is newer, its process gives up when it finds ours. If that
       // process stays, it already has the lock: it started after us, but searched before our socket existed.
-      if (timeOf(other) < timeOf(name) || attempt === attemptsMax)
+      if (timeOf(other) < timeOf(name) || attempt === attemptsMax) {
         throw rejection(inUse(Number(other.split('.')[1])))
+      }
       await sleep(pauseMs)
     }
   } catch (error) {
@@ -124,8 +125,9 @@ function openToAll(socket: string): void {
   const fd = openSync(socket, onlyPath | constants.O_NOFOLLOW)
   try {
     // `bigint` avoids the fault of Node.js that `findOther` describes.
-    if (!fstatSync(fd, { bigint: true }).isSocket())
+    if (!fstatSync(fd, { bigint: true }).isSocket()) {
       throw new Error('another process has replaced the socket of its lock')
+    }
     chmodSync(`/proc/self/fd/${fd}`, 0o777)
   } finally {
     closeSync(fd)
@@ -188,8 +190,9 @@ function openFolder(folder: string): OpenFolder {
 /** Without /proc, as on macOS, a link gives the short path. It follows names, so it is safe only in our own directory. */
 function linkFolder(folder: string): OpenFolder {
   const { uid } = statSync(dirname(folder))
-  if (uid !== process.getuid?.())
+  if (uid !== process.getuid?.()) {
     throw new Error(`it belongs to user ${uid}. On a system without /proc, run this as that user`)
+  }
   mkdirSync(folder, { recursive: true, mode: 0o700 })
   const parent = mkdtempSync(join(tmpdir(), 'lock-'))
   const path = join(parent, 'to')

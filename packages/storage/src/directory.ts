@@ -45,16 +45,17 @@ export async function checkDirectory(path: string): Promise<void> {
   // A service's `--dev` keeps its separate data in the same directory.
   const foreign = listContents(path).find((name) => !names.includes(name) && !name.startsWith('dev-'))
   // A new directory with other files is probably the wrong one. But no stray file may keep a replica from starting.
-  if (foreign !== undefined && isStorage(path))
+  if (foreign !== undefined && isStorage(path)) {
     process.emitWarning(`${path} holds '${foreign}', which is not part of its data. Move it elsewhere`, {
       code: 'QUORATE_UNKNOWN_FILE',
     })
-  else if (foreign !== undefined)
+  } else if (foreign !== undefined) {
     throw unusable(
       path,
       `holds '${foreign}', which is not part of a data directory`,
       'give a directory that is empty or does not exist',
     )
+  }
   rejectLinks(path, unusable)
   if (existsSync(storageFolder(path))) checkFormat(path)
 }
@@ -92,8 +93,9 @@ async function makeDirectory(path: string): Promise<void> {
   try {
     const found = statSync(path, { throwIfNoEntry: false })
     if (found?.isDirectory()) return
-    if (found !== undefined)
+    if (found !== undefined) {
       throw unusable(path, 'is not a directory', 'give the path of a directory, or one that does not exist')
+    }
     // With the option `recursive`, Node would loop for ever where `mkdir` fails with ENOENT, as in /proc.
     const missing = [path]
     for (let above = dirname(path); !existsSync(above); above = dirname(above)) missing.unshift(above)
@@ -126,8 +128,9 @@ function checkAccess(path: string): void {
     accessSync(path, constants.R_OK | constants.W_OK | constants.X_OK)
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException
-    if (code === 'EROFS')
+    if (code === 'EROFS') {
       throw unusable(path, 'is on a file system that is mounted read-only', 'mount it for writing', error)
+    }
     throw unusable(
       path,
       `cannot be read and written by user ${process.getuid?.()} (${message})`,

@@ -20,8 +20,9 @@ export class DiskSpace {
 
   /** @throws {TooLarge} the storage would exceed the limit */
   take(bytes: number): void {
-    if (this.#bytes + bytes > this.#bytesMax)
+    if (this.#bytes + bytes > this.#bytesMax) {
       throw new TooLarge(`it would grow beyond diskBytesMax, ${this.#bytesMax} bytes`)
+    }
     this.#bytes += bytes
     this.#warn()
   }

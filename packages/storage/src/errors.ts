@@ -60,17 +60,19 @@ function explain(cause: Error & { readonly code?: unknown }): readonly [problem:
   if (code === 'ENOSPC') return ['its file system is full (ENOSPC)', makeRoom]
   if (code === 'EDQUOT') return ['its quota is used up (EDQUOT)', makeRoom]
   if (code === 'EIO') return ['an input/output error (EIO)', `${lookAtDisk}, and replace what is broken`]
-  if (code === 'EROFS')
+  if (code === 'EROFS') {
     return [
       'its file system is read-only (EROFS), perhaps since an input/output error',
       `${lookAtDisk}, and mount the file system for writing`,
     ]
+  }
   if (cause instanceof TooLarge) return [message, 'raise diskBytesMax']
-  if (cause instanceof DirectoryGone)
+  if (cause instanceof DirectoryGone) {
     return [
       message,
       'Move the original directory back. If it is gone, give the replica an empty one (never do this for several ' +
         'replicas at the same time)',
     ]
+  }
   return [message.replace(/\.$/, ''), 'solve this problem']
 }

@@ -26,8 +26,9 @@ test('an invalid write and all later writes fail, but earlier writes are confirm
   ]
   const outcomes = await outcomesOf(writes.map((write) => written(storage, write)))
   assert.equal(outcomes.slice(0, 2), ['done', 'done'])
-  for (const rejection of outcomes.slice(2))
+  for (const rejection of outcomes.slice(2)) {
     assert.match(rejection, /truncate must be an index of the log, 0 to 2 .got 3/)
+  }
   await storage.close()
   assert.equal(await contentOf(path), {
     owner,

@@ -120,9 +120,10 @@ export class FileStorage implements Storage {
     let count = 0
     let failure: Error | null = null
     try {
-      while (count < this.#pending.length && batch.bytes + batch.chunkBytes < batchBytesMax)
+      while (count < this.#pending.length && batch.bytes + batch.chunkBytes < batchBytesMax) {
         if (await this.#add((this.#pending[count] as PendingWrite).write, batch)) count += 1
         else break
+      }
     } catch (error) {
       // The writes before the failed one are still confirmed.
       failure = error as Error

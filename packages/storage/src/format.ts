@@ -70,14 +70,16 @@ export function checkFormat(path: string): void {
   const file = join(storageFolder(path), formatName)
   const text = readText(path, file)
   const found = /"format":(\d+)/.exec(text)?.[1]
-  if (found === undefined || !text.startsWith(`{"what":"${what}"`))
+  if (found === undefined || !text.startsWith(`{"what":"${what}"`)) {
     throw damaged(path, new Damage(`${file} does not name a format`))
-  if (Number(found) > format)
+  }
+  if (Number(found) > format) {
     throw new QuorateError(
       'VersionTooNew',
       `The storage in ${path} has format ${found}, and this build knows formats up to ${format}: use a ` +
         'build with a newer @quorate/storage. Nothing in the storage was changed',
     )
+  }
 }
 
 function readText(path: string, file: string): string {
@@ -85,13 +87,14 @@ function readText(path: string, file: string): string {
     return readFileSync(file, 'utf8')
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException
-    if (code === 'EACCES')
+    if (code === 'EACCES') {
       throw unusable(
         path,
         `holds files that user ${process.getuid?.()} may not read (${message})`,
         'change the owner of all files in it, or run the replica as their owner',
         error,
       )
+    }
     throw damaged(path, new Damage(`${file} cannot be read (${message})`))
   }
 }

@@ -57,7 +57,7 @@ function* writes(): Generator<StorageWrite> {
   }
 }
 
-for (const call of calls)
+for (const call of calls) {
   test(`after an error of ${call}, all later writes fail, and confirmed writes are kept`, async ({
     folder: { path },
   }) => {
@@ -86,6 +86,7 @@ for (const call of calls)
       )
     }
   })
+}
 
 test('a segment that could not be prepared in the background is prepared when it is needed', async ({
   folder: { path },
@@ -136,8 +137,9 @@ test('the lock is released if opening the storage fails', async ({ folder: { pat
   await (await openStorage({ path })).close()
   const { readdirSync } = fs
   const failing = (...all: Parameters<typeof readdirSync>) => {
-    if (all[0] === `${path}/lock`)
+    if (all[0] === `${path}/lock`) {
       throw Object.assign(new Error('EMFILE: too many open files'), { code: 'EMFILE' })
+    }
     return readdirSync(...all)
   }
   Object.assign(fs, { readdirSync: failing })

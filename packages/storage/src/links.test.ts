@@ -44,7 +44,7 @@ const outcome = (opening: Promise<{ close(): Promise<void> }>): Promise<string> 
     ({ code, message }: QuorateError) => `${code}: ${message}`,
   )
 
-for (const name of ['lock', 'lock/3.4', 'storage', 'storage/format.json', 'storage/receiving'])
+for (const name of ['lock', 'lock/3.4', 'storage', 'storage/format.json', 'storage/receiving']) {
   test(`a storage with the link ${name} is neither opened nor read`, async ({ folder: { path } }) => {
     const elsewhere = await prepare(path)
     rmSync(join(path, name), { recursive: true, force: true })
@@ -54,6 +54,7 @@ for (const name of ['lock', 'lock/3.4', 'storage', 'storage/format.json', 'stora
     match(await outcome(openStorage({ path })), rejection)
     equal(readdirSync(elsewhere), ['1.2'])
   })
+}
 
 test('the directory itself may be a link', async ({ folder: { path } }) => {
   await prepare(path)

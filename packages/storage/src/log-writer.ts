@@ -91,8 +91,9 @@ export class LogWriter {
     const grownBytes = Math.max(0, segment.usedBytes + bytes.length - segment.bytes)
     this.#space.take(grownBytes)
     segment.bytes += grownBytes
-    for (let at = 0; at < bytes.length; )
+    for (let at = 0; at < bytes.length; ) {
       at += (await segment.file.write(bytes, at, bytes.length - at, segment.usedBytes + at)).bytesWritten
+    }
     this.#lastBatch += 1
     segment.usedBytes += bytes.length
   }
@@ -121,8 +122,9 @@ export class LogWriter {
     const found = statSync(this.#folder, { throwIfNoEntry: false })
     const opened = fstatSync(this.#folderDescriptor)
     const isHere = found?.dev === opened.dev && found.ino === opened.ino
-    if (!isHere || !existsSync(join(this.#folder, segmentName(this.segment))))
+    if (!isHere || !existsSync(join(this.#folder, segmentName(this.segment)))) {
       throw new DirectoryGone('its directory was deleted, moved or replaced while the replica was running')
+    }
   }
 
   /** Keeps all completed segments for ever: they belong to an archive. */

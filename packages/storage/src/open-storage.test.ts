@@ -86,8 +86,9 @@ for (const [what, options, words] of [
 
 test('only the owner can read a new directory', async ({ folder: { path } }) => {
   await writeSome(path)
-  for (const name of ['', ...readdirSync(path, { recursive: true, encoding: 'utf8' })])
+  for (const name of ['', ...readdirSync(path, { recursive: true, encoding: 'utf8' })]) {
     assert.is(statSync(join(path, name)).mode & 0o077, 0, name)
+  }
 })
 
 test('a new directory and all new directories above it are synced', async ({ folder: { path } }) => {
@@ -105,8 +106,9 @@ test('a new directory and all new directories above it are synced', async ({ fol
     fsPromises.open = open
     syncBuiltinESMExports()
   }
-  for (const folder of [dirname(path), path, join(path, 'a'), join(path, 'a/b'), join(path, 'a/b/storage')])
+  for (const folder of [dirname(path), path, join(path, 'a'), join(path, 'a/b'), join(path, 'a/b/storage')]) {
     assert.ok(synced.includes(folder), folder)
+  }
 })
 
 test('an empty directory is used', async ({ folder: { path } }) => {
@@ -192,8 +194,9 @@ for (const text of ['', '{}', '{"what":"something else","format":1}']) {
 
 test('a storage that lost all segments is not taken for a new one', async ({ folder: { path } }) => {
   await writeSome(path)
-  for (const name of readdirSync(join(path, 'storage')))
+  for (const name of readdirSync(join(path, 'storage'))) {
     if (name.endsWith('.log')) rmSync(join(path, 'storage', name))
+  }
   await refused(path, 'Malformed', /has no segment/)
 })
 

@@ -101,10 +101,12 @@ function completeOptions(options: StorageOptions): { path: string; diskBytesMax:
   const { path, diskBytesMax = Infinity, ...others } = options
   const [unknown] = Object.keys(others)
   if (unknown !== undefined) bad(`there is no option ${unknown}; the options are path and diskBytesMax`)
-  if (typeof path !== 'string' || !isAbsolute(path))
+  if (typeof path !== 'string' || !isAbsolute(path)) {
     bad(`path must be an absolute path, such as '/var/lib/service/replica' (got ${inspect(path)})`)
-  if (typeof diskBytesMax !== 'number' || !(diskBytesMax >= diskBytesMin))
+  }
+  if (typeof diskBytesMax !== 'number' || !(diskBytesMax >= diskBytesMin)) {
     bad(`diskBytesMax must be a number of bytes, at least ${diskBytesMin} (got ${inspect(diskBytesMax)})`)
+  }
   return { path, diskBytesMax }
 }
 

@@ -84,8 +84,9 @@ unlessSample(test)(
     const chunk = { offset: 0, bytes: new Uint8Array(100) }
     try {
       const first = await openStorage({ path })
-      for (const write of [{ owner, record: record(1), append: log }, { chunk }, { snapshot }])
+      for (const write of [{ owner, record: record(1), append: log }, { chunk }, { snapshot }]) {
         await written(first, write)
+      }
       await first.close()
       const before = readDisk(folder)
       const all = await recordDisk(folder, before, [], async (report) => {
@@ -99,13 +100,14 @@ unlessSample(test)(
       const reported = all.findIndex(({ kind }) => kind === 'report')
       const past = all.slice(0, afterWrite(all, reported))
       const events = await recordDisk(folder, before, past, async () => (await openStorage({ path })).close())
-      for (let length = past.length; length <= events.length; length++)
+      for (let length = past.length; length <= events.length; length++) {
         for (const rule of survivalRules.slice(0, 4)) {
           writeDisk(folder, afterPowerLoss(before, events.slice(0, length), rule))
           const storage = await openStorage({ path })
           assert.ok((await storage.load())?.snapshot)
           await storage.close()
         }
+      }
     } finally {
       rmSync(path, { recursive: true })
     }
@@ -151,8 +153,9 @@ for (let first = 0; first < losses; first += lossesPerLife * livesPerDirectory) 
         const events = await recordDisk(folder, before, past, (report) =>
           runLife(path, seed, inFlight, report),
         )
-        while (expected.length <= earlierWrites + writesPerLife)
+        while (expected.length <= earlierWrites + writesPerLife) {
           expected.push(await twin.after(expected.length))
+        }
         for (let loss = 1; loss <= lossesPerLife; loss++) {
           // Every second life ends with a kill of the process instead of a power loss.
           const isKill = loss === lossesPerLife && life % 2 === 1
@@ -173,8 +176,9 @@ for (let first = 0; first < losses; first += lossesPerLife * livesPerDirectory) 
             commit >= done,
             `${what}: write ${done} was confirmed, but only ${commit} writes are on disk`,
           )
-          if (loss === lossesPerLife)
-            [before, past, earlierWrites] = isKill ? [before, until, commit] : [lost, [], commit]
+          if (loss === lossesPerLife) {
+            ;[before, past, earlierWrites] = isKill ? [before, until, commit] : [lost, [], commit]
+          }
         }
       }
     } finally {

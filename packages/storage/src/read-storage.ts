@@ -48,8 +48,9 @@ function checkThere(path: string): void {
     if (found === undefined) throw unreadable(path, 'does not exist', todo)
     if (!found.isDirectory()) throw unreadable(path, 'is not a directory', todo)
     rejectLinks(path, unreadable)
-    if (!statSync(storageFolder(path), { throwIfNoEntry: false }))
+    if (!statSync(storageFolder(path), { throwIfNoEntry: false })) {
       throw unreadable(path, 'holds no storage', todo)
+    }
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'EACCES') throw error
     throw unreadable(

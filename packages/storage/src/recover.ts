@@ -59,8 +59,9 @@ export async function readArchives(path: string, archives: readonly Archive[]): 
   try {
     for (const [place, { segment, lastBatch }] of archives.entries()) {
       const recovered = await read(folder, segmentsAfter(segments, archives[place - 1], segment))
-      if (recovered.lastBatch !== lastBatch)
+      if (recovered.lastBatch !== lastBatch) {
         throw new Damage(`${join(folder, segmentName(segment))} does not end with batch ${lastBatch}`)
+      }
       // Only contents with an owner and a `StorageRecord` are archived.
       all.push(storedOf(path, recovered) as Stored)
     }
@@ -96,8 +97,9 @@ function checkSize(name: string, bytes: number): void {
  */
 function segmentsAfter(segments: readonly number[], archive: Archive | undefined, last: number): number[] {
   const numbers: number[] = []
-  for (let number = last; number > (archive?.segment ?? 0) && segments.includes(number); number--)
+  for (let number = last; number > (archive?.segment ?? 0) && segments.includes(number); number--) {
     numbers.unshift(number)
+  }
   return numbers
 }
 
@@ -129,8 +131,9 @@ async function read(folder: string, segments: readonly number[]): Promise<Recove
     const reader = await readerOf(folder, segment)
     if (lastBatch === 0) lastBatch = reader.number - 1
     let batch = reader.next(lastBatch + 1)
-    if (headIn(batch, segment) === undefined)
+    if (headIn(batch, segment) === undefined) {
       throw new Damage(`${join(folder, segmentName(segment))} does not start with batch ${lastBatch + 1}`)
+    }
     for (; batch !== undefined; batch = reader.next(lastBatch + 1)) {
       await redo(batch, segment, contents, entries)
       lastBatch += 1
@@ -160,8 +163,9 @@ async function redo(
 
 /** Checks that the log has all its entries, and that their chains are right. */
 async function checkLog({ start, end }: Head, log: readonly Entry[]): Promise<void> {
-  if (log.length !== end.index - start.index)
+  if (log.length !== end.index - start.index) {
     throw new Damage(`it has only ${log.length} of the entries ${start.index + 1} to ${end.index}`)
+  }
   let { index, chain } = start
   for (const entry of log) {
     index += 1

@@ -12,12 +12,13 @@ const test = folderSuite('a directory that is replaced under a replica')
 
 /** Deletes a folder. Tries again if the storage creates a segment in it meanwhile. */
 function remove(path: string): void {
-  while (existsSync(path))
+  while (existsSync(path)) {
     try {
       rmSync(path, { recursive: true })
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'ENOTEMPTY') throw error
     }
+  }
 }
 
 /** Checks that no write is confirmed. */
@@ -57,7 +58,7 @@ for (const [what, replace] of [
       cpSync(`${path}-moved`, path, { recursive: true, filter: (name) => !name.endsWith('/lock') })
     },
   ],
-] as const)
+] as const) {
   test(`no write is confirmed after the directory was ${what}`, async ({ folder: { path } }) => {
     const storage = await openStorage({ path })
     await written(storage, { owner, record: record(1), append: entries(2) })
@@ -65,6 +66,7 @@ for (const [what, replace] of [
     await refused(storage)
     await storage.close()
   })
+}
 
 test('a directory that was moved and moved back has all confirmed writes', async ({ folder: { path } }) => {
   const storage = await openStorage({ path })

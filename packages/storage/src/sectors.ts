@@ -78,8 +78,9 @@ export class SectorReader {
     const length = this.#bytes.readUInt32BE(this.#at + contentAt)
     const end = this.#at + bytesOnDisk(length)
     if (end > this.#bytes.length) return undefined
-    for (let at = this.#at + sectorBytes, place = 1; at < end; at += sectorBytes, place++)
+    for (let at = this.#at + sectorBytes, place = 1; at < end; at += sectorBytes, place++) {
       if (!this.#holds(at, number, place)) return undefined
+    }
     return this.#unpack(end, length)
   }
 
@@ -105,9 +106,11 @@ export class SectorReader {
    * @throws {Damage} a sector is damaged, or belongs to a later batch
    */
   checkRest(number: number): void {
-    for (let at = this.#at; at < this.#bytes.length; at += sectorBytes)
-      if (this.#numberAt(at) > number)
+    for (let at = this.#at; at < this.#bytes.length; at += sectorBytes) {
+      if (this.#numberAt(at) > number) {
         throw new Damage(`${this.#name} has batch ${this.#numberAt(at)}, but batch ${number} is missing`)
+      }
+    }
   }
 
   #holds(at: number, number: number, place: number): boolean {
@@ -123,8 +126,9 @@ export class SectorReader {
     const checksum = this.#bytes.readUInt32BE(at)
     // Most sectors of a new segment are zeros, and comparing them is faster than computing their checksum.
     if (checksum === 0 && this.#bytes.compare(zeros, 0, sectorBytes, at, end) === 0) return 0
-    if (checksum === crc32(this.#bytes.subarray(at + numberAt, end)))
+    if (checksum === crc32(this.#bytes.subarray(at + numberAt, end))) {
       return this.#bytes.readUIntBE(at + numberAt, 6)
+    }
     throw new Damage(`${this.#name} is damaged at byte ${at}`)
   }
 }

@@ -79,8 +79,9 @@ async function fill(storage: Storage): Promise<Pick<FillResult, 'done' | 'errors
     // Three writes at a time, to check that each of them gets the error.
     const writes = [{ chunk }, { record: record(commit), append: [append] }, {}]
     const outcomes = await Promise.allSettled(writes.map((write) => written(storage, write)))
-    for (const outcome of outcomes)
+    for (const outcome of outcomes) {
       if (outcome.status === 'rejected') errors.push((outcome.reason as Error).message)
+    }
     if (errors.length === 0) done = commit
     last = append
   }

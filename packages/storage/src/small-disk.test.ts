@@ -75,10 +75,11 @@ test('a write beyond diskBytesMax fails, and confirmed writes are kept', async (
     const storage = await openStorage({ path, diskBytesMax: 16 * 2 ** 20 })
     await written(storage, { owner, record: record(1), append: entries(2) })
     let error: Error | undefined
-    for (let offset = 0; error === undefined && offset < 30 * 2 ** 20; offset += 2 ** 20)
+    for (let offset = 0; error === undefined && offset < 30 * 2 ** 20; offset += 2 ** 20) {
       await written(storage, { chunk: { offset, bytes: new Uint8Array(2 ** 20) } }).catch((thrown: Error) => {
         error = thrown
       })
+    }
     assert.match(String(error), /beyond diskBytesMax, 16777216 bytes.*raise diskBytesMax/)
     await storage.close()
     assert.is((await contentOf(path))?.entries.length, 2)

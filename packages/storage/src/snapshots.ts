@@ -55,8 +55,9 @@ export class Snapshots {
     framed.writeUInt32BE(checksum, 4)
     framed.set(bytes, headBytes)
     this.#space.take(framed.length)
-    for (let at = 0; at < framed.length; )
+    for (let at = 0; at < framed.length; ) {
       at += (await receiving.file.write(framed, at, framed.length - at, receiving.bytes + at)).bytesWritten
+    }
     receiving.checksum = checksum
     receiving.bytes += framed.length
     receiving.contentBytes += bytes.length

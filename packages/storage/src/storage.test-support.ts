@@ -107,8 +107,9 @@ export interface Content extends Omit<Stored, 'snapshot' | 'entries'> {
 export async function comparable(stored: Stored | null): Promise<Content | null> {
   if (stored === null) return null
   const chunks: Buffer[] = []
-  for await (const chunk of stored.snapshot?.chunks ?? [])
+  for await (const chunk of stored.snapshot?.chunks ?? []) {
     chunks.push(Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length))
+  }
   return {
     ...stored,
     entries: stored.entries.map(({ payload, chain }) => ({ payload, chain })),

@@ -8,13 +8,16 @@ const describeType = (value: unknown): string => (value === null ? 'null' : type
 
 /** Returns an error message, or `null` if `options` is an object whose `signal` is absent or an `AbortSignal`. */
 export function signalOptionProblem(options: unknown): string | null {
-  if (typeof options !== 'object' || options === null)
+  if (typeof options !== 'object' || options === null) {
     return `The options must be an object, such as { signal } (got ${describeType(options)})`
-  if (Symbol.iterator in options)
+  }
+  if (Symbol.iterator in options) {
     return 'The options must be an object, such as { signal } (got a collection)'
+  }
   if (isSignal(options)) return 'The options are a bare AbortSignal. Pass it as { signal }'
-  if (options instanceof AbortController)
+  if (options instanceof AbortController) {
     return 'The options are an AbortController. Pass its signal as { signal }'
+  }
   const { signal } = options as { readonly signal?: unknown }
   if (signal === undefined || isSignal(signal)) return null
   return `signal must be an AbortSignal (got ${describeType(signal)}). If you have an AbortController, pass its .signal`

@@ -17,8 +17,9 @@ test('units with an i are powers of 1024, and the others are powers of 1000', ()
 })
 
 test('other strings are no sizes', () => {
-  for (const text of ['', 'MiB', '-1KiB', '1e3', '1iB', '5h', '1KiB 1KiB'])
+  for (const text of ['', 'MiB', '-1KiB', '1e3', '1iB', '5h', '1KiB 1KiB']) {
     is(Number.isNaN(parseSize(text)), true, text)
+  }
 })
 
 test.run()

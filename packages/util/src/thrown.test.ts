@@ -21,11 +21,12 @@ const reasons: readonly (readonly [thrown: unknown, reason: string])[] = [
   [revoked.proxy, 'The thrown value cannot be read. Throw an Error'],
 ]
 
-for (const [thrown, reason] of reasons)
+for (const [thrown, reason] of reasons) {
   test(`a thrown value has the reason: ${reason}`, () => {
     is(reasonOf(thrown), reason)
     match(stackOf(thrown), reason.slice(-9))
   })
+}
 
 test('the stack includes those of all causes', () => {
   const stack = stackOf(new TypeError('fetch failed', { cause: refused }))

@@ -71,8 +71,9 @@ export async function checkDeclarations(installed: string, importNames: readonly
   const tools = temporaryFolder('typescript')
   await run('npm', ['install', '--prefer-offline', '--no-audit', '--prefix', tools, 'typescript@5.8.3'])
   const template = { 'service.ts': read('scripts/create/template/src/service.ts'), 'parts.ts': parts }
-  for (const compiler of [tool('tsc'), join(tools, 'node_modules/.bin/tsc')])
+  for (const compiler of [tool('tsc'), join(tools, 'node_modules/.bin/tsc')]) {
     await run(compiler, [], createPackage(template, installed))
+  }
   await run(tool('tsc'), [], createPackage(readExamples(), installed))
 
   const sweep = join(tools, 'unnamed-types.mjs')

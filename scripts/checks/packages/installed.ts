@@ -30,9 +30,11 @@ function linkDependencies(manifest: Manifest, target: string, workspace: string)
   const folder = packageFolders.find((path) => basename(path) === basename(name)) ?? ''
   const pathOf = (dependency: string): string => join(workspace, folder, 'node_modules', dependency)
   const optional = Object.keys(optionalDependencies).filter((each) => existsSync(pathOf(each)))
-  for (const dependency of [...Object.keys({ ...dependencies, ...peerDependencies }), ...optional])
-    if (!dependency.startsWith('@quorate/'))
+  for (const dependency of [...Object.keys({ ...dependencies, ...peerDependencies }), ...optional]) {
+    if (!dependency.startsWith('@quorate/')) {
       link(realpathSync(pathOf(dependency)), join(target, 'node_modules', dependency))
+    }
+  }
 }
 
 function linkPrograms({ bin = {} }: Manifest, target: string, bins: string): void {

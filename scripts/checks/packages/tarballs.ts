@@ -78,12 +78,13 @@ export async function installUnpublished(project: string, only?: readonly string
  */
 export async function packCopy(): Promise<{ workspace: string; tarballs: readonly string[] }> {
   const workspace = temporaryFolder('packages')
-  for (const folder of packageFolders)
+  for (const folder of packageFolders) {
     cpSync(join(root, folder), join(workspace, folder), {
       recursive: true,
       verbatimSymlinks: true,
       filter: (path) => basename(path) !== 'dist',
     })
+  }
   const files = readdirSync(root).filter((name) => /^(package|tsconfig.*|pnpm-.*)\.(json|yaml)$/.test(name))
   for (const name of files) cpSync(join(root, name), join(workspace, name))
   symlinkSync(join(root, 'node_modules'), join(workspace, 'node_modules'))

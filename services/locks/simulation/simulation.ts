@@ -72,9 +72,9 @@ class Clients {
   #actOnce({ submit, random }: Client): void {
     const session = random.pick(sessions)
     const chance = random.below(40)
-    if (chance < 8)
+    if (chance < 8) {
       submit('openSession', { id: session, client: 'all', ttlMs, lockDelayMs: random.pick([0, 50]) })
-    else if (chance < 12) submit('keepAlive', [session])
+    } else if (chance < 12) submit('keepAlive', [session])
     else if (chance < 13) submit('closeSession', session)
     else if (chance < 14) submit('forceRelease', { lock: random.pick(names), by: 'operator' })
     else if (chance < 15) submit('pause', { paused: random.oneIn(4), by: 'operator' })
@@ -148,8 +148,9 @@ class Witness {
         if (violation !== undefined) return `entry ${index}: ${violation}`
       }
       const hasExpired = event.type === 'session-ended' && event.reason === 'expired'
-      if (hasExpired && granted.get(event.session) === index)
+      if (hasExpired && granted.get(event.session) === index) {
         return `entry ${index}: session '${event.session}' expired and was granted a request in the same entry`
+      }
     }
     return undefined
   }
@@ -183,11 +184,15 @@ class Witness {
    */
   #overtaken(requests: readonly Request[]): string | undefined {
     const since = ({ sequence }: Request): number => this.#since.get(sequence) as number
-    for (const waiting of requests.filter(({ tokens }) => tokens === null))
-      for (const holder of requests.filter(({ tokens, isReentrant }) => tokens !== null && !isReentrant))
-        for (const { lock } of holder.wants)
-          if (since(waiting) < since(holder) && waiting.wants.some((want) => want.lock === lock))
+    for (const waiting of requests.filter(({ tokens }) => tokens === null)) {
+      for (const holder of requests.filter(({ tokens, isReentrant }) => tokens !== null && !isReentrant)) {
+        for (const { lock } of holder.wants) {
+          if (since(waiting) < since(holder) && waiting.wants.some((want) => want.lock === lock)) {
             return `entry ${this.#seen}: ${nameOf(holder)} holds '${lock}', but ${nameOf(waiting)} has waited longer`
+          }
+        }
+      }
+    }
     return undefined
   }
 }

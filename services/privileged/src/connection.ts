@@ -61,8 +61,9 @@ export class Connection {
     responses.unref()
     responses.on('data', (data: Buffer) => this.#read(data))
     responses.on('close', () => {
-      for (const run of this.#runs.values())
+      for (const run of this.#runs.values()) {
         run.fail(new CommandLost('The process that starts commands has exited'))
+      }
     })
   }
 
@@ -82,10 +83,11 @@ export class Connection {
     }
     const variables = Object.entries(env).map(([name, value]) => `${name}=${value}`)
     const start = encode('start', id, deadlineNs(), user, directory, command.length, ...command, ...variables)
-    if (start.length > requestBytesMax)
+    if (start.length > requestBytesMax) {
       throw new RangeError(
         `A command and its environment must have at most 4 MiB (got ${start.length} bytes)`,
       )
+    }
     // Reading the lease's time may have fired its signal.
     signal.throwIfAborted()
     signal.addEventListener('abort', stop)
@@ -93,9 +95,11 @@ export class Connection {
       return await new Promise<Exit>((resolve, fail) => {
         const end = (status: number, isLate: boolean): void => {
           // If the signal has fired, the caller knows why the command has ended.
-          if (isLate && !signal.aborted)
+          if (isLate && !signal.aborted) {
             fail(new CommandLost('The lease of the command was extended too late'))
-          else resolve(decodeStatus(status))
+          } else {
+            resolve(decodeStatus(status))
+          }
         }
         this.#add(id, { deadlineNs, output, end, fail })
         this.#requests.write(start)

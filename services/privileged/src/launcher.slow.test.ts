@@ -125,7 +125,7 @@ test('all processes of a command end if the process that launched it is killed',
   await waitUntil(() => hasEnded(Number(`${pid}`)))
 })
 
-for (const signal of ['KILL', 'STOP'])
+for (const signal of ['KILL', 'STOP']) {
   test(`after SIG${signal} to the launcher, its commands are lost and have ended, and new ones can run`, async () => {
     const other = launch(own, 'echo $$; exec sleep 1000')
     const pid = await other.pid()
@@ -136,5 +136,6 @@ for (const signal of ['KILL', 'STOP'])
     is(hasEnded(pid), true)
     equal(await run(own, 'echo again'), [success, 'again\n'])
   })
+}
 
 test.run()

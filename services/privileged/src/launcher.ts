@@ -25,8 +25,9 @@ export interface Launcher {
 
 /** Returns the text of the launcher for this host. @throws {Error} the platform is not supported */
 export function programForThisHost(): string {
-  if (systemCalls === undefined)
+  if (systemCalls === undefined) {
     throw new Error(`Commands can only run on Linux (got ${process.platform} on ${process.arch})`)
+  }
   return launcherProgram(systemCalls)
 }
 

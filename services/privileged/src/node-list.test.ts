@@ -73,11 +73,14 @@ test('the editor adds and removes entries, also at the same time or twice, and k
 
 test('the editor accepts nothing but entries of nodes, and no list that Corosync would refuse', async () => {
   await using editor = await open()
-  for (const character of ['\n', '\r', '\t', '\0', '{', '}', '#', '$', '/', '\\', '"', 'ü', '\nleave\n'])
-    for (const hostile of [entry(2, `b${character}c`), entry(2, 'b', `10.0.0.2${character}1`)])
+  for (const character of ['\n', '\r', '\t', '\0', '{', '}', '#', '$', '/', '\\', '"', 'ü', '\nleave\n']) {
+    for (const hostile of [entry(2, `b${character}c`), entry(2, 'b', `10.0.0.2${character}1`)]) {
       is(await editor.refuse([entry(3, 'c'), hostile]), 'Invalid request', JSON.stringify(hostile))
-  for (const nodeid of [0, -1, 1.5, 1e6])
+    }
+  }
+  for (const nodeid of [0, -1, 1.5, 1e6]) {
     is(await editor.refuse([entry(nodeid, 'b', '::2')]), 'Invalid request')
+  }
   match(await editor.refuse([entry(2, 'a')]), /has the name a/)
   match(await editor.refuse([entry(2, 'b', '10.0.0.1')]), /has the address/)
   match(await editor.refuse([entry(2, 'b', '10.0.0.2', '10.0.1.2')]), /for each link/)

@@ -63,8 +63,9 @@ rootTest('the directory is entered with the permissions of the user', async () =
 rootTest('only listed users are permitted, and a change of the list needs no restart', async () => {
   await using opened = await open()
   const { launcher, usersFile } = opened
-  for (const user of ['root', '0', 'bin', 'nobody\n', 'nobody\0', '# Users'])
+  for (const user of ['root', '0', 'bin', 'nobody\n', 'nobody\0', '# Users']) {
     match(`${await run(launcher, 'id', { user }).catch(caught)}`, /does not permit/)
+  }
   appendFileSync(usersFile, ' bin # a comment\nunknown-user\n')
   await waitUntil(() => launcher.users.includes('bin'))
   is((await run(launcher, 'id -un', { user: 'bin' }))[1], 'bin\n')

@@ -67,8 +67,9 @@ async function exerciseLocks({ nodes }: Group, prefix: string): Promise<void> {
   }
   await submit.$settings({ locksMax: 5_000 })
   await submit.pause({ paused: false, by: 'ann' })
-  for (const id of [holder, waiter, closed, ended])
+  for (const id of [holder, waiter, closed, ended]) {
     await submit.openSession({ id, client: 'ann', ttlMs: 600_000, lockDelayMs: 60_000 })
+  }
   await submit.keepAlive([holder, waiter])
   for (const id of ['held', 'released', 'forced']) await acquire(holder, id)
   await submit.proclaim({ session: holder, id: 'held', value: 'leader' })

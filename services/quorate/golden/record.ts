@@ -51,8 +51,9 @@ async function checkComplete(dataDirectories: string, backup: string): Promise<v
 }
 
 async function record(target: string): Promise<void> {
-  if (existsSync(target))
+  if (existsSync(target)) {
     throw new UsageError(`${target} exists. If this version is not released yet, remove the folder first.`)
+  }
   const dataDirectories = temporaryFolder('golden')
   const backupFile = join(dataDirectories, 'backup')
   const { lines, exchange } = await runGroup(dataDirectories, backupFile)

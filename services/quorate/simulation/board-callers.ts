@@ -54,9 +54,10 @@ class Reader {
 
   applyChanges(changes: readonly Change[], isWhole = false): void {
     const rows = new Map(this.value instanceof Map && !isWhole ? this.value : [])
-    for (const { key, after } of changes)
+    for (const { key, after } of changes) {
       if (after === undefined) rows.delete(key)
       else rows.set(key, after)
+    }
     this.value = rows
   }
 
@@ -68,10 +69,11 @@ class Reader {
     const state = this.#states.findLast((each, at) => at <= index && each !== undefined) as BoardState
     assert.ok(index >= this.#index, `The position has gone back from ${this.#index} to ${index}`)
     this.#index = index
-    if (!this.matches(state, org))
+    if (!this.matches(state, org)) {
       assert.fail(
         `${describe(this.watched, this.value)} at ${index}, instead of ${show(evaluate(this.watched, state, org))}`,
       )
+    }
   }
 
   /** For a caller that sees no positions. The value must not be older than the last one, nor than `revisionMin`. */
@@ -81,10 +83,11 @@ class Reader {
       (state, at) =>
         at >= from && state?.revision >= revisionMin && orgs.some((org) => this.matches(state, org)),
     )
-    if (this.#index < 0)
+    if (this.#index < 0) {
       assert.fail(
         `${describe(this.watched, this.value)}, which fits no state of ${orgs} since entry ${from} and revision ${revisionMin}`,
       )
+    }
   }
 }
 
@@ -134,11 +137,12 @@ export function createBoardWorkload(): Workload {
         const last = items.at(-1)
         if (isWhole && typeof reader.value !== 'symbol') run.count('watch started over')
         if (last?.name === 'value') reader.value = last.data
-        else if (last || isWhole)
+        else if (last || isWhole) {
           reader.applyChanges(
             items.map(({ data }) => data as Change),
             isWhole,
           )
+        }
         reader.checkAt(Number(position.split('.')[2]), org)
         run.count('watch compared')
         if (!(await dawdle(acting))) return
@@ -208,12 +212,13 @@ export function createBoardWorkload(): Workload {
 
     async check({ cluster }) {
       isChecking = true
-      for (const reader of readers)
+      for (const reader of readers) {
         await cluster.until(
           `the watch ${show(reader.watched)} catches up`,
           () => !readers.has(reader) || reader.matches(states.at(-1) as BoardState),
           60_000,
         )
+      }
       await checkWakeUps(cluster, 30)
     },
   }

@@ -40,13 +40,14 @@ const machine = defineMachine({
   reducers: {
     edit(state, edits) {
       const { cards } = state
-      for (const each of edits)
-        if (each.kind === 'put')
+      for (const each of edits) {
+        if (each.kind === 'put') {
           cards.set(each.key, { org: each.org, rank: each.rank, text: 'x'.repeat(each.length) })
-        else if (each.kind === 'focus') state.focus = each.org
+        } else if (each.kind === 'focus') state.focus = each.org
         else if (each.kind === 'clear') cards.clear()
         else if (each.kind === 'delete') cards.delete(each.key)
         else cards.update(each.key, (card) => void Object.assign(card, { rank: (card.rank + 1) % ranks }))
+      }
       return ++state.revision
     },
   },
@@ -134,7 +135,7 @@ export function pickWatch(random: Random, name: WatchName = random.pick(watchNam
 
 /** Returns the input of one command. A few make all rows so large that a slow reader's stream fills up in their middle. */
 export function pickEdits(random: Random): z.infer<typeof edit>[] {
-  if (random.oneIn(50))
+  if (random.oneIn(50)) {
     return keys.map((key) => ({
       kind: 'put',
       key,
@@ -142,6 +143,7 @@ export function pickEdits(random: Random): z.infer<typeof edit>[] {
       rank: random.below(ranks),
       length: 60_000,
     }))
+  }
   return Array.from({ length: random.pick([1, 1, 1, 3]) }, () => {
     const key = random.pick(keys)
     const org = pickOrg(random)

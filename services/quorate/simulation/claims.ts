@@ -27,12 +27,14 @@ export class Claims {
   check(what: string, applied: readonly string[], { mayLoseConfirmed = false } = {}): void {
     const unique = new Set(applied)
     assert.equal(applied.length, unique.size, `${what} was applied twice`)
-    for (const [id, outcome] of this.#outcomes)
-      if (outcome === 'unapplied' || (outcome === 'applied' && !mayLoseConfirmed))
+    for (const [id, outcome] of this.#outcomes) {
+      if (outcome === 'unapplied' || (outcome === 'applied' && !mayLoseConfirmed)) {
         assert.equal(
           unique.has(id),
           outcome === 'applied',
           `${what} ${id} has the false outcome '${outcome}'`,
         )
+      }
+    }
   }
 }

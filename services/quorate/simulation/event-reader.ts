@@ -40,7 +40,8 @@ export class EventReader {
   async check(cluster: ServiceCluster, entries: ReadonlyMap<string, string>): Promise<void> {
     const hasCaughtUp = (): boolean => (this.#events.at(-1)?.count ?? entries.size) >= entries.size
     await cluster.until('the events catch up', hasCaughtUp, 60_000)
-    for (const { count, id } of this.#events.filter(({ count }) => count <= entries.size))
+    for (const { count, id } of this.#events.filter(({ count }) => count <= entries.size)) {
       assert.equal(id, entries.get(`${count}`), `The events have reported another entry ${count}`)
+    }
   }
 }

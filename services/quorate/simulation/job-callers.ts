@@ -68,8 +68,9 @@ export function createJobWorkload(): Workload {
     while (findLeftMs() > 0 && execution.end === null) await sleep(findLeftMs())
     // After a pause of the process, the lease's own timer may come second.
     await sleep(5)
-    if (execution.end === null && !execution.signal.aborted)
+    if (execution.end === null && !execution.signal.aborted) {
       violate(`The handler of run ${execution.run} still runs after its lease has ended`)
+    }
   }
 
   const worker: SimulatedCaller<Simulated> = {
@@ -81,10 +82,12 @@ export function createJobWorkload(): Workload {
             log(`attempt ${attempt}`)
             cluster.note(`attempt ${attempt} of run ${run} starts`)
             const others = executions.filter((each) => each.run === run)
-            if (others.some((each) => each.attempt === attempt))
+            if (others.some((each) => each.attempt === attempt)) {
               violate(`Attempt ${attempt} of run ${run} has started twice`)
-            if (others.some((each) => each.end === null && !each.signal.aborted && each.isAwake()))
+            }
+            if (others.some((each) => each.end === null && !each.signal.aborted && each.isAwake())) {
               violate(`Run ${run} is performed twice concurrently`)
+            }
             const execution: Execution = {
               run,
               attempt,
@@ -100,8 +103,9 @@ export function createJobWorkload(): Workload {
               'completed' as const,
               { signal },
             ).catch(() => 'aborted' as const)
-            if (execution.end === 'aborted')
+            if (execution.end === 'aborted') {
               cluster.note(`attempt ${attempt} of run ${run} is aborted: ${signal.reason}`)
+            }
           },
         },
         { signal: stop },

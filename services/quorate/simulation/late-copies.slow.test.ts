@@ -50,7 +50,7 @@ const readState = async ({ query }: AdminClient) => [
   await query.identities(),
 ]
 
-for (const [name, { before, later }] of Object.entries(cases))
+for (const [name, { before, later }] of Object.entries(cases)) {
   test(`a late copy of ${name} changes nothing`, () =>
     playScene({}, async ({ cluster, client, options }) => {
       const { admin } = connect(cluster.urls('direct', 2), options)
@@ -70,6 +70,7 @@ for (const [name, { before, later }] of Object.entries(cases))
       await cluster.clock.advance(15_000)
       assert.deepEqual(await readState(admin), expected)
     }))
+}
 
 test('each other command of admin is listed with its risk', () =>
   playScene({}, async ({ cluster }) => {

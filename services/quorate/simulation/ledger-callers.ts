@@ -64,12 +64,13 @@ export function createLedgerWorkload(): Workload & { task(key: string, signal: A
         assert.ok((await query.count()) >= before, 'A query has missed a confirmed command')
       },
       async () => {
-        if (random.oneIn(10))
+        if (random.oneIn(10)) {
           await mustFail(
             claims.send((id) => submit.addAndGive(id)),
             'second-command',
             () => false,
           )
+        }
       },
     ])()
   }
@@ -106,8 +107,9 @@ export function createLedgerWorkload(): Workload & { task(key: string, signal: A
             .part('ledger')
             .watch.entries(undefined, { signal, onStartOver })) {
             const before = copy.size
-            for (const { key, after } of changes)
+            for (const { key, after } of changes) {
               copy.set(key, after ?? assert.fail(`The watch has deleted ${key}`))
+            }
             // The entries are numbered from 1 on.
             assert.ok(
               copy.size >= before &&
@@ -146,8 +148,9 @@ export function createLedgerWorkload(): Workload & { task(key: string, signal: A
       running.set(key, signal)
       await sleep(8_000, null, { signal }).catch(() => {
         // A thrown error would only fail the effect.
-        if (seen && !isExplained(seen, startMs))
+        if (seen && !isExplained(seen, startMs)) {
           void Promise.reject(new Error(`The effect ${key} was aborted on a healthy node`))
+        }
       })
       if (running.get(key) === signal) running.delete(key)
     },
@@ -155,8 +158,9 @@ export function createLedgerWorkload(): Workload & { task(key: string, signal: A
     async check({ cluster }, operator) {
       await using client = connect<Simulated>(operator.urls, operator)
       const read = async (): Promise<Map<string, string>> => {
-        for await (const rows of client.part('ledger').watch.entries())
+        for await (const rows of client.part('ledger').watch.entries()) {
           return new Map(rows.map(({ key, after }) => [key, `${after}`]))
+        }
         throw new ServiceError('unavailable', 'The watch has ended')
       }
       const entries = await read()

@@ -121,8 +121,9 @@ function createSharers(): Workload {
           watched.clear()
           isWatching = true
           try {
-            for await (const { lock, holders } of locks.watch('shared/', { signal }))
+            for await (const { lock, holders } of locks.watch('shared/', { signal })) {
               watched.set(lock, holders.length)
+            }
           } finally {
             isWatching = false
           }
@@ -189,8 +190,9 @@ export function createLockWorkload(): Workload {
       await sleep(random.below(300))
       await claims.send((id) => lock.setValue(`v${Number(id) % 8}`, id))
     } catch (error) {
-      if (!(error instanceof ServiceError && ['timeout', 'released-by-operator'].includes(error.code)))
+      if (!(error instanceof ServiceError && ['timeout', 'released-by-operator'].includes(error.code))) {
         throw error
+      }
     }
   }
 

@@ -113,8 +113,9 @@ export function createLoginWorkload(directory: Directory): Workload {
       )
       for (const [key, { user, outcome }] of known) {
         const callers = letters.get(key) ?? []
-        for (const caller of callers)
+        for (const caller of callers) {
           assert.equal(caller, `user:${user}`, `A command of ${user} has run as ${caller}`)
+        }
         const possible = { applied: [1], unapplied: [0] }[outcome] ?? [0, 1]
         assert.ok(
           possible.includes(callers.length),

@@ -60,8 +60,9 @@ export const loginScenarios: Readonly<Record<string, () => Promise<void>>> = {
       return synced
     })
     assert.deepEqual([await sync, await wait], ['login-ended (unknown)', 'login-ended (unknown)'])
-    for (const each of [watch, list, ...unstarted])
+    for (const each of [watch, list, ...unstarted]) {
       assert.equal(await scene.attempt(() => each.next()), 'login-ended (unapplied)')
+    }
     await scene.act(() => client.sync())
     assert.deepEqual([read(), me.getSnapshot().value], [['bob/1'], 'user:bob'])
     assert.equal(mail.live.letters(), live)
@@ -117,8 +118,9 @@ export const loginScenarios: Readonly<Record<string, () => Promise<void>>> = {
       for (const signOut of ways) {
         await scene.act(signOut)
         const startMs = performance.now()
-        for (const call of Object.values(calls))
+        for (const call of Object.values(calls)) {
           assert.equal(await scene.attempt(() => call(mail)), 'unauthorized (unapplied)')
+        }
         assert.ok(performance.now() - startMs < 10)
         await cluster.clock.advance(2_000)
         assert.deepEqual([read(), cluster.listConnections(scene.process).length], ['unauthorized', 0])

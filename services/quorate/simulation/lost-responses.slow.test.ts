@@ -126,17 +126,19 @@ async function loseAndReject(scene: Scene, name: string, command: NonNullable<Ca
   )
 }
 
-for (const [client, methods] of Object.entries(cases))
+for (const [client, methods] of Object.entries(cases)) {
   test(`each command of ${client} is in doubt after a lost response and a rejected retry`, () =>
     playScene({}, async (scene) => {
       for (const [method, command] of Object.entries<Case>(methods)) {
         const name = `${client}-${method}`.toLowerCase()
-        if (command !== null)
+        if (command !== null) {
           assert.equal(
             `${name}: ${await loseAndReject(scene, name, command)}`,
             `${name}: unauthorized (unknown)`,
           )
+        }
       }
     }))
+}
 
 test.run()

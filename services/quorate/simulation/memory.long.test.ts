@@ -5,12 +5,13 @@ import { playScene } from './scene.ts'
 
 test('a run leaves nothing in memory, so that one process can play thousands', async () => {
   const runs: WeakRef<object>[] = []
-  for (const webSocket of [true, false])
+  for (const webSocket of [true, false]) {
     await playScene({ webSocket }, async (scene) => {
       runs.push(new WeakRef(scene.cluster))
       await scene.act(() => scene.client.part('ledger').submit.give())
       scene.cluster.kill(1)
     })
+  }
   await waitUntil(() => {
     collectGarbage()
     return runs.every((run) => run.deref() === undefined)

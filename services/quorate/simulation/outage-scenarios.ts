@@ -139,13 +139,14 @@ export const outageScenarios: Readonly<Record<string, () => Promise<void>>> = {
     async (scene) => {
       const [gateway = assert.fail()] = scene.cluster.proxies
       let count = 0
-      for (const format of gateway.errorFormats)
+      for (const format of gateway.errorFormats) {
         for (const status of [200, 204, 400, 401, 404, 409, 429, 500, 503]) {
           gateway.fail(status, format)
           await using client = connect<Simulated>(scene.options.urls, scene.options)
           const result = await client.part('ledger').submit.add('a').catch(String)
           assert.equal(result, ++count, `After the status ${status}, the command returned ${result}`)
         }
+      }
     },
   ),
 }

@@ -36,8 +36,9 @@ export const ownSessionScenarios: Readonly<Record<string, () => Promise<void>>> 
     await new LockClient(root).acquire('taken')
     // A session that has never held a lock does not watch for its end.
     assert.equal(await scene.act(() => locks.tryAcquire('taken')), null)
-    for (const [session] of scene.state.locks.sessions)
+    for (const [session] of scene.state.locks.sessions) {
       await connect<Simulated>(root.urls, root).part('locks').submit.endSession({ session })
+    }
     assert.ok(await scene.act(() => locks.tryAcquire('taken')))
   }),
 

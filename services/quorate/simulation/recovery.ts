@@ -91,26 +91,30 @@ class Clients {
     const { signal } = this.#readers
 
     // Several writers let the new log overtake the old one before every reader has returned.
-    for (const _ of [1, 2, 3])
+    for (const _ of [1, 2, 3]) {
       this.#repeat(this.#writers, ledgerOf, ({ submit }) => this.#claims.send((id) => submit.add(id)))
+    }
     this.#repeat(
       this.#writers,
       (options) => new StoreClient(options),
       (store) => this.#change(store),
     )
-    for (const _ of [1, 2])
+    for (const _ of [1, 2]) {
       this.#repeat(
         this.#writers,
         (options) => new LockClient(options),
         (locks) => this.#hold(locks),
       )
+    }
 
     this.#repeat(this.#readers, ledgerOf, async ({ watch }) => {
       this.#entries.clear()
-      for await (const changes of watch.entries(undefined, { signal }))
-        for (const { key, after } of changes)
+      for await (const changes of watch.entries(undefined, { signal })) {
+        for (const { key, after } of changes) {
           if (after === undefined) this.#entries.delete(key)
           else this.#entries.set(key, after)
+        }
+      }
     })
     this.#repeat(this.#readers, ledgerOf, async (ledger) =>
       this.count(`events ${await this.#eventReader.read(ledger, { random, signal })}`),
@@ -120,9 +124,10 @@ class Clients {
       (options) => new StoreClient(options),
       async (store) => {
         this.#keys.clear()
-        for await (const change of store.watch('', { signal }))
+        for await (const change of store.watch('', { signal })) {
           if (change.type === 'put') this.#keys.set(change.key, change.value)
           else if (change.type === 'delete') this.#keys.delete(change.key)
+        }
       },
     )
   }

@@ -414,8 +414,9 @@ export const scenarios: Readonly<Record<string, () => Promise<void>>> = {
       const granted = other.acquire('db')
       // The renewal after 5 s is the last that arrives, and its response takes 1.5 s.
       await cluster.clock.advance(4_500)
-      for (const { peer } of cluster.listConnections(scene.process))
+      for (const { peer } of cluster.listConnections(scene.process)) {
         if (peer) peer.arrivalMs = performance.now() + 2_000
+      }
       await cluster.clock.advance(2_200)
       scene.process.pause()
       await granted
@@ -430,8 +431,9 @@ export const scenarios: Readonly<Record<string, () => Promise<void>>> = {
       const locks = new LockClient({ ...scene.options, urls: scene.options.urls.slice(0, 1) })
       await scene.act(() => locks.get('db'))
       // The response arrives in the pause between two attempts.
-      for (const { peer } of cluster.listConnections(scene.process))
+      for (const { peer } of cluster.listConnections(scene.process)) {
         if (peer) peer.arrivalMs = performance.now() + 2_025
+      }
       const session = await scene.act(() => locks.openSession({ ttlMs: 6_000, graceMs: 0 }))
       scene.process.pause()
       await cluster.until('the session expires', () => !scene.state.locks.sessions.has(session.id))
@@ -482,7 +484,7 @@ export const scenarios: Readonly<Record<string, () => Promise<void>>> = {
       [{}, (_, jobs) => jobs.stop(1).then(() => jobs.run('task'))],
       [{}, async ({ cluster }, jobs) => cluster.closeService((await jobs.getRun(1))?.node as number)],
     ]
-    for (const [spec, end] of endings)
+    for (const [spec, end] of endings) {
       await playScene({ failureDetectionMs: 8_000, way: 'proxies' }, async (scene) => {
         const { cluster } = scene
         const ends = await startRun(scene, { ...spec, overlap: 'queue' })
@@ -495,6 +497,7 @@ export const scenarios: Readonly<Record<string, () => Promise<void>>> = {
         await cluster.until('the second start', () => seen.length > 0)
         assert.deepEqual(seen, ['aborted'])
       })
+    }
   },
 
   'a burst of costly commands ends no lease, and lets other clients go first': scenario(

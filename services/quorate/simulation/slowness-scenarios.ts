@@ -65,13 +65,14 @@ export const slownessScenarios: Readonly<Record<string, () => Promise<void>>> = 
   ),
 
   'a lock survives if the disks become slow just before its renewal': async () => {
-    for (const ms of [2_200, 3_000])
+    for (const ms of [2_200, 3_000]) {
       await scenario(once, async (scene) => {
         const lock = await scene.act(() => new LockClient(scene.options).acquire('held'))
         slowDisks(scene, ms)
         await scene.cluster.clock.advance(30_000)
         assert.equal(lock.signal.aborted, false, `The lock is lost with disks of ${ms} ms`)
       })()
+    }
   },
 
   'a thousand concurrent acquires finish on slow disks': scenario(once, async (scene) => {

@@ -118,12 +118,13 @@ class Copy {
     if (change.type === 'current') {
       this.#position = this.#last = revision
       const stored = this.#truth.keysAt.get(revision)
-      if (stored !== undefined)
+      if (stored !== undefined) {
         assert.deepEqual(
           [...this.keys.keys()].sort(),
           [...stored].map(([key]) => key),
           `The watch has other keys than revision ${revision}`,
         )
+      }
       return
     }
     // After a compaction, the watch may list all keys again.
@@ -148,8 +149,9 @@ const ownerActions: readonly Action<StoreClient>[] = [
     await store.put(key, 'x', { ttlMs })
     await sleep(random.below(ttlMs / 2))
     const sentAtMs = performance.now()
-    if (await client.part('store').submit.renew({ key, ttlMs }).catch(allow('not-found')))
+    if (await client.part('store').submit.renew({ key, ttlMs }).catch(allow('not-found'))) {
       safeUntilMs = sentAtMs + ttlMs
+    }
     await sleep(random.below(ttlMs))
     assert.ok(
       (await store.get(key)) !== null || performance.now() >= safeUntilMs - 10,
@@ -228,8 +230,9 @@ export function createStoreWorkload(compacts: boolean): Workload {
         const endMs = performance.now() + 120_000;
         !(await isSettled());
         await cluster.clock.advance(2_000)
-      )
+      ) {
         assert.ok(performance.now() < endMs, 'A key with a TTL does not expire, or a watch stays behind')
+      }
     },
   }
 }

@@ -83,8 +83,9 @@ export const watchScenarios: Readonly<Record<string, () => Promise<void>>> = {
       for (const rank of [1, 2, 3]) {
         // This request reaches the node before the command, and so cannot serve the second call.
         const earlier = scene.act(() => user.sync())
-        for (const { peer } of scene.cluster.listConnections(scene.process))
+        for (const { peer } of scene.cluster.listConnections(scene.process)) {
           if (peer) peer.arrivalMs = performance.now() + 500
+        }
         await scene.cluster.clock.advance(50)
         await put(scene, 'a/1', rank)
         const seen = await scene.act(() => user.sync().then(() => live.getSnapshot().value))

@@ -84,9 +84,9 @@ async function candidates(cli: AnyCommand, words: readonly string[]): Promise<re
     if (word === '--') return []
     const next = findCommand(command, word)
     if (option !== undefined) option = undefined
-    else if (word.startsWith('-'))
+    else if (word.startsWith('-')) {
       option = command.options.find((each) => [each.short, each.long].includes(word) && each.required)
-    else if (next === undefined) given += 1
+    } else if (next === undefined) given += 1
     else if (next.name() === 'help') isHelp = true
     else command = next
   }

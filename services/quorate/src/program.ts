@@ -35,11 +35,13 @@ export async function createQuorate(args: readonly string[], io: Io): Promise<An
   // Load these commands only if they are needed. Loading them takes longer than running most other commands.
   if (args.includes('serve')) cli.addCommand((await import('./serve.ts')).serve)
   else cli.command('serve').description('run a node of the service')
-  if (args.includes('doctor')) (await import('./doctor/command.ts')).doctorCommand(cli, io)
-  else
+  if (args.includes('doctor')) {
+    ;(await import('./doctor/command.ts')).doctorCommand(cli, io)
+  } else {
     cli
       .command('doctor')
       .description('check Corosync, the service, the clock, /dev/shm and the disk of this host')
+  }
   if (args.includes('cluster')) (await import('./cluster/commands.ts')).clusterCommands(cli, io)
   else cli.command('cluster').description('create a cluster, and add and remove its hosts')
   lockCommands(cli, io)
@@ -48,13 +50,14 @@ export async function createQuorate(args: readonly string[], io: Io): Promise<An
   else cli.command('job').description('schedule commands, and see how they ran')
   operatorCommands(cli, createShell(quorate, io))
   findCommand(cli, 'node')?.commands[0]?.addHelpText('after', drainNotes)
-  for (const name of ['replay', 'check'])
+  for (const name of ['replay', 'check']) {
     findCommand(cli, name)
       ?.option(
         '--machine <file>',
         'module that exports the machine: .js, .mjs, .ts or .mts; default: the machine of quorate serve',
       )
       .option('--export <name>', 'name of the exported machine, if the module has several')
+  }
   completionCommands(cli, io)
   addConventions(cli, version)
   addExamples(cli)

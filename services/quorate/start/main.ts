@@ -85,8 +85,9 @@ const cli = createCli(
         'Three nodes run in this process. Corosync and the disks are simulated: add --corosync for real daemons.\n',
       )
     }
-    if (once) await printTour(await openStage(), json, signal)
-    else
+    if (once) {
+      await printTour(await openStage(), json, signal)
+    } else {
       await servePlayground({
         openStage,
         port,
@@ -96,6 +97,7 @@ const cli = createCli(
         tour,
         load: runSampleLoad,
       })
+    }
   })
 
 await main(cli)

@@ -58,14 +58,15 @@ async function checkReports(): Promise<void> {
   }
 }
 
-for (const { title } of tour)
+for (const { title } of tour) {
   test(`the step "${title}" raises no false alarm`, async () => {
     // The sample load changes the digest every few seconds, so the page would soon show another one.
     not.match(await playground.runStep(), /\b[\da-f]{8}\b/)
     await checkReports()
   })
+}
 
-for (const action of actions)
+for (const action of actions) {
   test(`${action} raises no false alarm, and only a restart resets the uptime`, async () => {
     const readStart = async () => (await readStatus(3)).nodes[2]?.startedMs
     await playground.recover()
@@ -78,6 +79,7 @@ for (const action of actions)
     await waitUntil(async () => (await readStatus(1)).standing.ok)
     await checkReports()
   })
+}
 
 test('doctor asks for no TLS between the nodes', async () => {
   await using client = connect(1)

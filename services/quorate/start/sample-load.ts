@@ -65,8 +65,9 @@ async function print(client: LockClient, name: string, signal: AbortSignal): Pro
 
 /** The visitor may take the majority away, end a session, or set a limit. The load then tries again. */
 async function repeat(signal: AbortSignal, work: () => Promise<void>): Promise<void> {
-  for (; !signal.aborted; await pause(2_000, { signal }))
+  for (; !signal.aborted; await pause(2_000, { signal })) {
     await work().catch((error) => {
       if (!(findFirstError(error) instanceof ServiceError) && !signal.aborted) throw error
     })
+  }
 }

@@ -42,8 +42,9 @@ async function isolate(playground: Playground): Promise<string> {
 
 async function wipe(playground: Playground): Promise<string> {
   await playground.act('crash', 3)
-  for (const action of ['reconnect', 'restart'] as const)
+  for (const action of ['reconnect', 'restart'] as const) {
     for (const node of [1, 2]) await playground.act(action, node)
+  }
   await playground.until(
     'nodes 1 and 2 are a majority',
     ([first, second]) => first?.isPrimary && second?.isPrimary,

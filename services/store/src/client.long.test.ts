@@ -183,7 +183,7 @@ for (const [status, result] of [
   [404, '{"error":"Not Found"}'],
   [409, '{"error":"Conflict"}'],
   [409, '<html>'],
-] as const)
+] as const) {
   test(`the answer ${status} ${result} does not come from the service, and is an error`, async () => {
     await using site = createServer((_, response) => response.writeHead(status).end(result)).listen(
       0,
@@ -195,5 +195,6 @@ for (const [status, result] of [
     })
     is(await codeOf(client.get('a')), 'unexpected-response')
   })
+}
 
 test.run()

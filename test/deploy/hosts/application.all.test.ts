@@ -78,8 +78,9 @@ test('its start does not start a Corosync that the operator has stopped', async 
 })
 
 test('it stops cleanly on all hosts, and starts at boot with its data', async () => {
-  for (const each of hosts)
+  for (const each of hosts) {
     is(await each.run('systemctl stop shop; systemctl show --property=Result shop'), 'Result=success\n')
+  }
   for (const each of hosts) await each.run('systemctl stop corosync; systemctl start multi-user.target')
   await takeTurns(1, 2, 3)
 })

@@ -61,8 +61,9 @@ test('transactions that copy large values restart no node', async () => {
   match(await copy(keys, 500), 'Use fewer keys')
   // Five values are the most that the limit admits.
   match(await copy(keys.slice(0, 5), 5), '"revision"')
-  for (const id of ids)
+  for (const id of ids) {
     await waitUntil(async () => (await host(id).exec('quorate kv put burst/end 1')).code === 0, 'a write')
+  }
   equal(await listStarts('quorate'), before)
 })
 
@@ -77,11 +78,12 @@ async function startCostly(): Promise<void> {
 
 async function untilDone(count: number): Promise<void> {
   const query = 'curl -s --unix-socket /run/costly/operator -X POST http://localhost/queries/done'
-  for (const id of ids)
+  for (const id of ids) {
     await waitUntil(
       async () => (await host(id).exec(query)).stdout.includes(`"result":${count}}`),
       `${count} commands`,
     )
+  }
 }
 
 const probe = async (id: number): Promise<string> =>

@@ -20,11 +20,12 @@ test('the package says that it gets the file access of root', async () => {
     await each.run('chmod 600 /etc/default/notes')
   }
   const printed: string[] = []
-  for (const each of hosts)
+  for (const each of hosts) {
     printed.push(
       await each.run(`apt install ./quorate_0.1.0_amd64.deb 2>&1
         echo QUORATE_POLICY=votequorum >>/etc/default/quorate; systemctl restart --no-block quorate`),
     )
+  }
   await untilReady()
   match(`${printed}`, /user quorate can become root/)
   for (const command of sandboxCommand.split(' && ')) match(`${printed}`, command)
@@ -69,8 +70,9 @@ test('`doctor` tries the way of a fencing to each service', async () => {
 
 test('other users cannot report a fencing', async () => {
   const connect = `perl -MIO::Socket::UNIX -e 'IO::Socket::UNIX->new("/run/quorate-fenced") or die $!'`
-  for (const user of ['nobody', 'quorate', 'notes'])
+  for (const user of ['nobody', 'quorate', 'notes']) {
     match((await host(1).exec(`runuser -u ${user} -- ${connect}`)).stderr, /Permission denied/)
+  }
 })
 
 test("after Pacemaker's fencing, each service continues on the survivor", async () => {
@@ -78,8 +80,9 @@ test("after Pacemaker's fencing, each service continues on the survivor", async 
   await host(2).run('systemctl kill --signal=KILL corosync pacemaker; systemctl stop quorate notes pacemaker')
   for (const name of ['quorate', 'notes']) await untilOutput(1, `${name} status`, /fenced/)
   await host(1).run('pcs stonith confirm b --force')
-  for (const command of ['quorate kv put app/greeting hello', 'notes call add'])
+  for (const command of ['quorate kv put app/greeting hello', 'notes call add']) {
     await waitUntil(async () => (await host(1).exec(command)).code === 0, command)
+  }
   await cluster.heal()
   await host(2).run('pcs cluster start --wait=300')
   await untilReady()

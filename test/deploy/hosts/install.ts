@@ -55,8 +55,9 @@ test("the service can read neither Corosync's key nor a copy of it, and its log 
     'cat /etc/corosync/authkey',
     'cat /var/lib/quorate-join/secret',
     'touch /var/lib/quorate-join/a',
-  ])
+  ]) {
     match((await host(2).exec(`${asService} ${attack}`)).stderr, /Permission denied/)
+  }
 })
 
 test('`init` and `join` can be repeated, and then restart nothing', async () => {

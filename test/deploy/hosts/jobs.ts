@@ -20,10 +20,12 @@ test('a job takes secrets only from files that its user may read', async () => {
   const key = '/etc/quorate/key.pem'
   for (const each of hosts) await each.run(`echo key | install -m 640 -g quorate /dev/stdin ${key}`)
   const request = { url: 'http://127.0.0.1:1', headerFiles: { key } }
-  for (const fields of [{ envFiles: { KEY: key } }, { command: undefined, request }])
+  for (const fields of [{ envFiles: { KEY: key } }, { command: undefined, request }]) {
     match((await runJob('echo "$KEY"', fields))[1], /the user quorate-job may not read it/)
-  for (const each of hosts)
+  }
+  for (const each of hosts) {
     await each.run('echo hunter2 | install -m 640 -g quorate-job /dev/stdin /etc/secret')
+  }
   match((await runJob('echo "<$KEY>"', { envFiles: { KEY: '/etc/secret' } }))[1], /<hunter2>/)
 })
 

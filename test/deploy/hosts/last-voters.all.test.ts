@@ -62,12 +62,13 @@ test('while all voters work, `node drain` does not warn, and `uninstall` says wh
 test('each command that would take node 2 away fails, and changes nothing', async () => {
   const before = await readPids()
   const seen = new Set<string>()
-  for (const cli of ['quorate', 'notes'])
+  for (const cli of ['quorate', 'notes']) {
     for (const command of await listCommands(cli)) {
       seen.add(command)
       const [args, reason] = rejected[command] ?? []
       if (reason !== undefined) await checkFails(2, `${cli} ${command} ${args}`, reason)
     }
+  }
   equal([...seen].sort(), Object.keys(rejected))
   is(await readPids(), before)
   await host(2).run('quorate kv put app/greeting hello; notes call add')
@@ -75,8 +76,9 @@ test('each command that would take node 2 away fails, and changes nothing', asyn
 
 test('`node drain`, which prepares a stop, warns for each service', async () => {
   const printed = await host(2).run('quorate node drain 2>&1; quorate node resume')
-  for (const group of ['quorate', 'notes'])
+  for (const group of ['quorate', 'notes']) {
     match(printed, `Warning: The group ${group} cannot work without node 2`)
+  }
 })
 
 test('systemd and apt, which Quorate does not overrule, get a warning', async () => {

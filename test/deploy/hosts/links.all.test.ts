@@ -58,8 +58,9 @@ async function followAdvice(tool: string): Promise<void> {
 
   for (const id of [1, 2]) match(await untilStanding(id, 'silent'), /^Node 3 /)
   const { ring, leaseMs } = await readStatus(2)
-  for (const endMs = performance.now() + leaseMs; performance.now() < endMs; )
+  for (const endMs = performance.now() + leaseMs; performance.now() < endMs; ) {
     for (const id of [1, 2]) await host(id).run(`quorate kv put app/writer ${id}`)
+  }
   equal((await readStatus(2)).ring, ring)
 
   await cluster.heal()

@@ -148,8 +148,9 @@ test('if the host that stopped last loses its disk, both hosts wait, and name th
 
 test('without two_node, pacemaker.md gives one host a quorum, and the status says how to avoid that', async () => {
   const setTwoNode = async (value: number): Promise<void> => {
-    for (const each of hosts)
+    for (const each of hosts) {
       await each.run(`sed -i 's/two_node: ./two_node: ${value}/' /etc/corosync/corosync.conf`)
+    }
     await host(1).run('corosync-cfgtool -R')
   }
   await setTwoNode(0)

@@ -55,8 +55,9 @@ test('once a host trusts the CA, all of them work without a restart', async () =
 })
 
 test("the hosts return to the group's CA", async () => {
-  for (const each of hosts)
+  for (const each of hosts) {
     await each.run('sed -i /^QUORATE_TLS_/d /etc/default/quorate; systemctl restart quorate')
+  }
   await untilReady()
   // A node certifies itself once its replica has the group's CA. So its port opens a moment after it is ready.
   await waitUntil(async () => /^ok +peers /m.test(await doctor()), doctor)

@@ -21,8 +21,9 @@ function writeConf(ids: readonly number[], quorum: string): void {
   const nodes = ids.map(
     (id) => `node {\nnodeid: ${id}\nname: ${'abc'[id - 1]}\nring0_addr: 10.0.0.${id}\n}\n`,
   )
-  for (const id of ids)
+  for (const id of ids) {
     host(id).write(confPath, `totem {\n${totem}\n}\nnodelist {\n${nodes.join('')}}\n${quorum}`)
+  }
 }
 
 /** Adds lines to the section `quorum` of both hosts. */
@@ -110,8 +111,9 @@ test('two hosts and a qdevice, configured as by pcs or Proxmox, run two services
     copyNotes('notes.mjs', 1),
   ])
   writeConf([1, 2], `${caseOf('qdevice')[0]?.text}`)
-  for (const id of [1, 2, 3])
+  for (const id of [1, 2, 3]) {
     host(id).write('/etc/default/notes', `${notesSettings}QUORATE_POLICY=votequorum\n`)
+  }
   await host(1).run(`corosync-keygen; scp -p /etc/corosync/authkey 10.0.0.2:/etc/corosync
     corosync-qdevice-net-certutil -Q -n demo 10.0.0.3 10.0.0.1 10.0.0.2`)
   await onBoth(`systemctl enable corosync-qdevice; systemctl restart corosync corosync-qdevice quorate
@@ -121,8 +123,9 @@ test('two hosts and a qdevice, configured as by pcs or Proxmox, run two services
 })
 
 test('`status` and `doctor` say that nobody reports a fencing, unless the group has a fencer', async () => {
-  for (const name of services)
+  for (const name of services) {
     await untilOutput(1, `${name} status`, /survives no failure unattended.*\n.*three voters.*majority/)
+  }
   match(await doctor(), /^warning +fencing .*\n.*Three voters with the policy majority/m)
   await host(1).run('quorate token create manager --role fencer')
   await untilOutput(1, 'quorate status', /^All nodes are ready(?!.*unattended)/s)
@@ -154,8 +157,9 @@ test('in a cluster that has wait_for_all, a host that boots after `force` waits'
   await forceSecond()
   await bootFirstApart()
   match((await host(1).exec('corosync-quorumtool -s')).stdout, /^Quorate: +No/m)
-  for (const name of services)
+  for (const name of services) {
     await untilOutput(1, `${name} status`, /^Nothing can be committed.*never if the group was forced there/)
+  }
   await write(2, 'only')
   await cluster.heal()
   await expectHealth('only')

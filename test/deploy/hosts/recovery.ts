@@ -102,8 +102,9 @@ test('`doctor` names a changed address, and cluster.md brings the host back', as
   const neighbour = 'ip neighbour replace 10.0.0.13 lladdr 02:00:00:00:00:03 dev eth0'
   const change = `ip address flush dev eth0; ip address add 10.0.0.13/24 dev eth0
     for id in 1 2; do ip neighbour replace 10.0.0.$id lladdr 02:00:00:00:00:0$id dev eth0; done`
-  for (const [id, script] of [neighbour, neighbour, change].entries())
+  for (const [id, script] of [neighbour, neighbour, change].entries()) {
     is((await cluster.node(id + 1).exec('sh', ['-ec', script], { cwd: '/' })).stderr, '')
+  }
   match(
     (await host(3).exec('quorate doctor')).stdout,
     /^FAILED +configuration .*does not have .* It has 10\.0\.0\.13/m,

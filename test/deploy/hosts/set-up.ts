@@ -96,10 +96,11 @@ export async function bootPcsCluster(): Promise<void> {
 /** Starts a group with the policy `votequorum` on two fresh hosts with pcs. Pacemaker does not fence. */
 export async function startPcsPair(): Promise<void> {
   await bootPcsCluster()
-  for (const each of hosts)
+  for (const each of hosts) {
     await each.run(
       'apt install ./quorate_0.1.0_amd64.deb; echo QUORATE_POLICY=votequorum >>/etc/default/quorate',
     )
+  }
   await host(1).run(
     'pcs cluster enable --all; pcs cluster start --all --wait=300; pcs property set stonith-enabled=false',
   )

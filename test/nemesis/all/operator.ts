@@ -53,8 +53,9 @@ export class Operator {
    * @throws {Error} a task has failed, or takes too long
    */
   async finish(): Promise<void> {
-    for (const outcome of (await this.#working).splice(0))
+    for (const outcome of (await this.#working).splice(0)) {
       if (outcome.status === 'rejected') throw outcome.reason
+    }
   }
 
   async #perform(task: Task): Promise<void> {
@@ -100,8 +101,9 @@ export class Operator {
     )
     await nemesis.ask(`node ${node} to be drained`, async () => {
       const { drain } = await request(url, ({ query }) => query.getDrain({ node }))
-      if (drain?.effects.length !== 0 || drain.isLeading)
+      if (drain?.effects.length !== 0 || drain.isLeading) {
         throw new Error(`Its drain is ${JSON.stringify(drain)}`)
+      }
       return true
     })
     await sleep(lastsMs)

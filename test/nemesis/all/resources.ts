@@ -64,11 +64,13 @@ export class Resources {
   /** Says how the heap has grown until `nowMs`, and whether this misses the goal. */
   judge(nowMs: number): { readonly text: string; readonly isViolation: boolean } {
     // The kernel may have killed the service for its memory.
-    if (this.#steadyPids.size > 1)
+    if (this.#steadyPids.size > 1) {
       return { text: 'unknown, because its service was restarted', isViolation: true }
+    }
     const lastMinute = this.samples.findLast(({ node }) => node === steadyNode)?.minute ?? 0
-    if (nowMs / 60_000 - lastMinute > silentMinutesMax)
+    if (nowMs / 60_000 - lastMinute > silentMinutesMax) {
       return { text: `unknown, because the samples end at minute ${lastMinute}`, isViolation: true }
+    }
     const growth = this.heapMbPerMinute
     if (growth === null) return { text: 'not judged, because the run is too short', isViolation: false }
     return {

@@ -32,7 +32,7 @@ export class LongJobs implements Bystanders {
 
   async begin(): Promise<void> {
     const command = `cd '${this.#folder}'; touch "$QUORATE_JOB"; until [ -e finish ]; do sleep 0.5; done`
-    for (const { job, node, hasLock } of this.#jobs)
+    for (const { job, node, hasLock } of this.#jobs) {
       await this.#nemesis.ask(`the service to start '${job}'`, async () => {
         const spec = {
           command,
@@ -43,6 +43,7 @@ export class LongJobs implements Bystanders {
         await this.#client.put(job, spec)
         return (await this.#firstRun(job)) ?? this.#client.run(job)
       })
+    }
     await this.#nemesis.ask(
       'the long jobs to begin',
       async () => this.#jobs.every(({ job }) => existsSync(join(this.#folder, job))) || undefined,
@@ -64,8 +65,9 @@ export class LongJobs implements Bystanders {
 
   async #firstRun(job: string): Promise<RunInfo | undefined> {
     let first: RunInfo | undefined
-    for await (const run of this.#client.runs({ job }))
+    for await (const run of this.#client.runs({ job })) {
       if (first === undefined || run.id < first.id) first = run
+    }
     return first
   }
 }

@@ -47,10 +47,11 @@ export class NodeService extends ServiceProcess {
 }
 
 function signal(pids: readonly number[], name: NodeJS.Signals): void {
-  for (const pid of pids)
+  for (const pid of pids) {
     try {
       process.kill(pid, name)
-    } catch {} // The process has ended.
+    } catch {}
+  } // The process has ended.
 }
 
 /** Returns a process, the processes that it has started, and all that these have started. */

@@ -153,8 +153,9 @@ test('a job with `after: a` has one run for each successful run of `a`', () => {
 
 test('a bystander has survived only if its first attempt has succeeded', () => {
   equal(howEnded(run(1, 10)), null)
-  for (const facts of [{ attempt: 2 }, { status: 'lost' }, { status: 'failed' }] as const)
+  for (const facts of [{ attempt: 2 }, { status: 'lost' }, { status: 'failed' }] as const) {
     match(`${howEnded(run(1, 10, facts))}`, /in attempt \d/)
+  }
 })
 
 test.run()

@@ -92,25 +92,30 @@ function* judgeCauses({ name, spec }: PlannedJob, own: readonly RunInfo[], all: 
   for (const { id, status } of all.filter(({ job }) => job === after)) {
     const caused = own.filter(({ cause }) => cause.type === 'job' && cause.run === id).length
     const wanted = statuses.includes(status) ? 1 : 0
-    if (caused !== wanted)
+    if (caused !== wanted) {
       yield `'${name}' has the wrong number of runs after run ${id} (${status}): ${caused} instead of ${wanted}.`
+    }
   }
 }
 
 /** The history contains each attempt, and a run is attempted again only if the policy says so. */
 function* judgeAttempts({ spec }: PlannedJob, run: RunInfo, attempts: readonly RecordedAttempt[]) {
   const { retries = 0, whenLost = 'retry' } = spec
-  if (attempts.some(({ attempt }) => attempt > run.attempt))
+  if (attempts.some(({ attempt }) => attempt > run.attempt)) {
     yield `has recorded more attempts than the history has (${run.attempt})`
+  }
   // If attempt `run.attempt` never began, `run.token` is not its token. But `attempts` then has no attempt with this
   // number.
-  if (attempts.some(({ attempt, token }) => attempt === run.attempt && token !== run.token))
+  if (attempts.some(({ attempt, token }) => attempt === run.attempt && token !== run.token)) {
     yield `has recorded attempt ${run.attempt} with a token that differs from the history's token ${run.token}`
-  if (new Set(attempts.map(({ attempt }) => attempt)).size < attempts.length)
+  }
+  if (new Set(attempts.map(({ attempt }) => attempt)).size < attempts.length) {
     yield 'has recorded two attempts with the same number'
+  }
   const failures = attempts.filter(({ code }) => code !== null && code !== 0).length
-  if (whenLost === 'fail' && attempts.length > Math.min(failures, retries) + 1)
+  if (whenLost === 'fail' && attempts.length > Math.min(failures, retries) + 1) {
     yield `has ${attempts.length} attempts (failures: ${failures})`
+  }
 }
 
 /** Runs of a job with `after` may overlap by default, because the job must run for each event of the other job. */
@@ -131,11 +136,13 @@ function* judgeEnd(
   if (endedMs === null) yield `does not end: it is ${status} (${run.message})`
   else if (status === 'succeeded') {
     if (last?.code !== 0) yield 'has succeeded, but its command has not'
-    if (untilMs !== null && missed !== 'once')
+    if (untilMs !== null && missed !== 'once') {
       yield `also covers all due times until ${inWords(untilMs)}, although 'missed' is '${missed}'`
+    }
   } else if (status === 'failed') {
-    if (failures <= retries)
+    if (failures <= retries) {
       yield `has failed too early (failures: ${failures}, retries: ${retries}): ${run.message}`
+    }
   } else if (status === 'lost') {
     if (whenLost !== 'fail' && run.attempt - failures < lossesMax) yield 'was lost, and not started again'
   } else if (status === 'stopped') {
@@ -206,8 +213,9 @@ function* judgeOverlaps(
     if (wasSuspended) continue
     const nextBegan = `Token ${next.token} of '${name}' (run ${next.run}) began`
     if (older === next) yield `${nextBegan} after token ${before.token}.`
-    if (before.lastS > next.beginS)
+    if (before.lastS > next.beginS) {
       yield `${nextBegan} ${(before.lastS - next.beginS).toFixed(2)} s before the end of token ${before.token} (run ${before.run}).`
+    }
   }
 }
 

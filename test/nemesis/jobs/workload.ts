@@ -95,10 +95,11 @@ export class JobWorkload implements Workload<JobStats> {
   }
 
   async start(): Promise<void> {
-    for (const application of this.#applications)
+    for (const application of this.#applications) {
       application
         .work({ work: createHandler(this.#record) }, { signal: this.#stopping.signal })
         .catch((error) => this.#setting.journal.addViolation(`An application has stopped working: ${error}`))
+    }
     this.#scheduled = await this.#scheduleJobs()
     // If the clocks start an hour behind, the jobs now miss that hour.
     if (this.#clocks.aheadMs <= -hourMs) await this.#turnClocks(hourMs)
@@ -181,8 +182,9 @@ export class JobWorkload implements Workload<JobStats> {
   /** Gives the jobs to the service. Returns them with the time from which they are scheduled. */
   async #scheduleJobs(): Promise<readonly Omit<PlannedJob, 'untilMs'>[]> {
     const jobs = []
-    for (const [name, spec] of plannedJobs(this.#record))
+    for (const [name, spec] of plannedJobs(this.#record)) {
       jobs.push({ name, spec, fromMs: await this.#put(name, spec) })
+    }
     return jobs
   }
 
@@ -193,8 +195,9 @@ export class JobWorkload implements Workload<JobStats> {
     await this.nemesis.ask('a run for each time at which a job was due', async () => {
       const runs = await this.#readHistory(this.clients[0] as JobClient)
       const untilMs = Date.now() + this.#clocks.aheadMs - punctualMs
-      for (const job of jobs)
+      for (const job of jobs) {
         for (const problem of judgeTimes({ ...job, untilMs }, runs)) throw new Error(problem)
+      }
       return true
     })
     const ended: PlannedJob[] = []

@@ -39,7 +39,7 @@ const send = (message: ClientMessage): void => void process.send?.(message)
 
 /** Opens a session and works with it until it ends. Then opens the next. */
 async function work(): Promise<void> {
-  while (!isResting)
+  while (!isResting) {
     try {
       await using session = await client.openSession({ ttlMs })
       while (!isResting && !session.signal.aborted) await hold(session)
@@ -47,6 +47,7 @@ async function work(): Promise<void> {
       if (!(error instanceof ServiceError)) throw error
       await sleep(errorPauseMs)
     }
+  }
 }
 
 async function hold(session: Session): Promise<void> {
@@ -116,13 +117,14 @@ async function examineLocks(url: string): Promise<string[]> {
   await using client = new LockClient({ urls: [url], deadlineMs: examineWaitMs })
   await using session = await client.openSession()
   const problems: string[] = []
-  for (const lock of new Set([...(await inUse(client)), ...locksAt(instantMs())]))
+  for (const lock of new Set([...(await inUse(client)), ...locksAt(instantMs())])) {
     try {
       await using _ = await session.acquire(lock, { waitMs: examineWaitMs })
     } catch (error) {
       if (!(error instanceof ServiceError)) throw error
       problems.push(`'${lock}' cannot be acquired at ${url}, although no client uses it: ${error.message}`)
     }
+  }
   const left = await inUse(client)
   return left.length === 0
     ? problems

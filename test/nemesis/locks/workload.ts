@@ -73,12 +73,13 @@ export class LockWorkload implements Workload<LockStats> {
     const clients = await this.#troublemaker.end()
     await Promise.all(clients.map((client) => client.order('rest')))
     // One after the other, because each client acquires every lock.
-    for (const client of clients)
+    for (const client of clients) {
       await this.nemesis.ask(`every lock to be free for ${client.name}`, async () => {
         const problems = await client.order('examine')
         if (problems.length > 0) throw new Error(problems.join('\n'))
         return true
       })
+    }
   }
 
   async judge(): Promise<void> {

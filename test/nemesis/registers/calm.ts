@@ -32,8 +32,9 @@ export async function calmDown(nemesis: RegisterNemesis, clients: Clients): Prom
   const statuses = await untilEqual(nemesis)
   const { digests, contents } = await untilRead(nemesis)
   const violations = statuses.flatMap(statusViolations)
-  if (new Set(digests).size > 1)
+  if (new Set(digests).size > 1) {
     violations.push(`The replicas hold different states: the digests are ${digests.join(', ')}.`)
+  }
   return { final: { contents, atMs: instantMs() }, convergedMs, violations }
 }
 

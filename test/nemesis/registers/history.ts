@@ -54,8 +54,9 @@ export class History {
   end(recorded: Recorded, outcome: RegisterResult): void {
     recorded.outcome = outcome
     // Answers come from several processes, and can arrive out of order.
-    if (outcome.became === 'ok' && recorded.input.type !== 'read')
+    if (outcome.became === 'ok' && recorded.input.type !== 'read') {
       this.lastCommitAt = Math.max(this.lastCommitAt, outcome.returnedAt)
+    }
   }
 
   /** Number of operations by outcome. Those without an answer are unknown. */
@@ -74,8 +75,9 @@ export class History {
     let longest = { beginMs: 0, lastsMs: 0 }
     let lastMs = this.beginMs
     for (const atMs of [...successes.sort((a, b) => a - b), nowMs]) {
-      if (atMs - lastMs > longest.lastsMs)
+      if (atMs - lastMs > longest.lastsMs) {
         longest = { beginMs: lastMs - this.beginMs, lastsMs: atMs - lastMs }
+      }
       lastMs = atMs
     }
     return longest

@@ -132,8 +132,9 @@ class RegisterWorkload implements Workload<RegisterStats> {
 
   async recover(): Promise<void> {
     await this.#changes?.stop()
-    if (this.#changes?.done === 0)
+    if (this.#changes?.done === 0) {
       this.#setting.journal.notJudged.push('No change of the voters was confirmed.')
+    }
     this.#calm = await calmDown(this.nemesis, this.#clients as Clients)
     this.#setting.journal.violations.push(...this.#calm.violations)
   }
@@ -212,10 +213,12 @@ class RegisterWorkload implements Workload<RegisterStats> {
   #receive(node: number, { event, text }: Report): void {
     this.#setting.journal.note(`node ${node}: ${event} ${text}`)
     if (event === 'current' && !this.#isForgetting(node)) this.#budget.restored(node)
-    if (event === 'diverged')
+    if (event === 'diverged') {
       this.#setting.journal.addViolation(`The replica on node ${node} has diverged: ${text}`)
-    if (event === 'stopped')
+    }
+    if (event === 'stopped') {
       this.#setting.journal.addViolation((JSON.parse(text) as { readonly error: Error }).error.message)
+    }
   }
 
   /** True while a fault keeps the replica dead. Reports that arrive during this time are from before the fault. */

@@ -85,8 +85,9 @@ export class Clients {
       this.revision = Math.max(this.revision, response.revision)
       return response
     } catch (error) {
-      if (isOutage(error) || ('lease' in request && (error as { code: number }).code === notFound))
+      if (isOutage(error) || ('lease' in request && (error as { code: number }).code === notFound)) {
         return undefined
+      }
       throw new Error(`Node ${node} has refused ${JSON.stringify(request)}: ${(error as Error).message}`)
     }
   }
@@ -182,12 +183,13 @@ export class Clients {
     if (chance < 3) return { type: 'range', prefix }
     const { first } = this.#options
     // Any node must know a revision that another node has reported.
-    if (chance < 4)
+    if (chance < 4) {
       return {
         type: 'range',
         prefix,
         revision: random.pick([this.revision, first + random.below(this.revision - first + 1)]),
       }
+    }
     const id = ++this.#lastId
     const drawKey = (among = folders): string => random.pick(among) + random.pick(names)
     if (chance < 5) return { type: 'put', id, key: `${random.pick(folders)}new${id}`, isNew: true }

@@ -34,8 +34,9 @@ export class Connection {
 
   /** @throws {ServiceError} there is no answer. A change may take effect anyway */
   async send(request: SentRequest): Promise<StoreResponse> {
-    if ('isNew' in request)
+    if ('isNew' in request) {
       return { revision: await this.#own.put(request.key, `${request.id}`), hasChanged: true, keys: [] }
+    }
     const [method, message] = formatRequest(request)
     const response = await this.#call('KV', method, message)
     const hasChanged = method === 'Put' || response.succeeded === true
@@ -96,8 +97,9 @@ export class WatchCall {
   async *responses(): AsyncIterable<readonly Event[] | number> {
     for await (const response of this.#call) {
       if (response.canceled) throw new Error(`The store has canceled a watch: ${JSON.stringify(response)}`)
-      if (!response.created)
+      if (!response.created) {
         yield response.events.length === 0 ? response.header.revision : response.events.map(readEvent)
+      }
     }
   }
 
@@ -122,8 +124,9 @@ function codec(method: string): [(message: Message) => Buffer, (bytes: Buffer) =
 const formatPrefix = (prefix: string) => ({ key: Buffer.from(prefix), range_end: Buffer.from(`${prefix}~`) })
 
 function formatRequest(request: SentRequest): [method: string, message: Message] {
-  if (request.type === 'range')
+  if (request.type === 'range') {
     return ['Range', { ...formatPrefix(request.prefix), revision: request.revision }]
+  }
   const put = (key: string) => ({ key: Buffer.from(key), value: Buffer.from(`${request.id}`), prev_kv: true })
   if (request.type === 'put') return ['Put', { ...put(request.key), lease: request.lease }]
   const key = Buffer.from(request.key)

@@ -12,8 +12,9 @@ test('a request for one key does not see a longer key that starts with it', () =
     [{ type: 'put', id: 2, key: 'k/84' }, true],
     [{ type: 'expire', id: -2, key: 'k/84' }, false],
   ]
-  for (const [request, hasChanged] of cases)
+  for (const [request, hasChanged] of cases) {
     equal(timeline.respond(request, 2), { revision: hasChanged ? 3 : 2, hasChanged, keys: [] })
+  }
 })
 
 test.run()

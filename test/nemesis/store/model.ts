@@ -84,15 +84,17 @@ export class Timeline {
 
   /** Returns the answer to a request that finds the store at this revision. */
   respond(request: Request, revision: number): StoreResponse {
-    if (request.type === 'range')
+    if (request.type === 'range') {
       return {
         revision,
         hasChanged: false,
         keys: this.#readPrefix(request.prefix, request.revision ?? revision),
       }
+    }
     const events = this.#listEvents(request, revision)
-    if (events.length === 0)
+    if (events.length === 0) {
       return { revision, hasChanged: false, keys: this.#readKey(request.key, revision) }
+    }
     return { revision: revision + 1, hasChanged: true, keys: events.flatMap(({ before }) => before ?? []) }
   }
 

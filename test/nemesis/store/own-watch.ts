@@ -37,8 +37,9 @@ export class OwnWatch {
       .filter(([revision]) => revision > this.#first)
     for (let place = 0; place < Math.max(due.length, this.#changes.length); place++) {
       const [seen = 'nothing', expected = 'nothing'] = [this.#changes[place], due[place]]
-      if (!isDeepStrictEqual(seen, expected))
+      if (!isDeepStrictEqual(seen, expected)) {
         return [`The watch of our client has reported ${seen} instead of ${expected}.`]
+      }
     }
     return []
   }
@@ -49,8 +50,9 @@ export class OwnWatch {
       if (change.type === 'current') {
         this.revision = change.revision
         this.#first ||= change.revision
-      } else if (this.#first > 0)
+      } else if (this.#first > 0) {
         this.#changes.push([change.revision, change.key, change.type === 'put' ? Number(change.value) : null])
+      }
     }
   }
 }

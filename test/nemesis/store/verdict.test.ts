@@ -88,8 +88,9 @@ test('an answer that is not linearizable is a violation', () => {
     [read(80, 5, [b2]), /this result is impossible/],
     [put(4), /Revision 4 comes from .*, and from/],
     [put(6), /has shown revision 5/],
-  ] as const)
+  ] as const) {
     match(judge([...history, wrong], [complete]).join(), message)
+  }
 })
 
 test('a lease that expires before its time is noticed', () => {

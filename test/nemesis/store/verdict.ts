@@ -40,14 +40,17 @@ export function judge(
   const revisions = new Map<Recorded, number>()
   for (const [revision, writer] of [...writers].sort(([a], [b]) => a - b)) {
     const name = describeWriter(writer)
-    if (revision !== timeline.revision + 1)
+    if (revision !== timeline.revision + 1) {
       return [
         `No answer and no watch has shown revision ${timeline.revision + 1}, although ${revision} exists.`,
       ]
-    if (revisions.has(writer))
+    }
+    if (revisions.has(writer)) {
       return [`Revisions ${revisions.get(writer)} and ${revision} both come from ${name}.`]
-    if (!timeline.append(writer.request))
+    }
+    if (!timeline.append(writer.request)) {
       return [`Revision ${revision} comes from ${name}, whose comparison was false.`]
+    }
     revisions.set(writer, revision)
   }
   const found = [
@@ -83,8 +86,9 @@ function findWriters(
     const writer = byId.get(value)
     if (writer === undefined) return `Revision ${modRevision} has put ${value}, which no client has sent.`
     const other = writers.get(modRevision) ?? writer
-    if (other !== writer)
+    if (other !== writer) {
       return `Revision ${modRevision} comes from ${describeWriter(other)}, and from ${describeWriter(writer)}.`
+    }
     writers.set(modRevision, writer)
   }
   return writers
@@ -149,16 +153,19 @@ function judgeWatch(
       if (isDeepStrictEqual(event, expected)) continue
       return `${watch} ${nameMistake(event, expected)}: it has reported ${JSON.stringify(event)} instead of ${JSON.stringify(expected ?? 'nothing')}.`
     }
-    if (due[count]?.revision === response.at(-1)?.revision)
+    if (due[count]?.revision === response.at(-1)?.revision) {
       return `${watch} has split revision ${due[count]?.revision} into several answers.`
+    }
   }
   return undefined
 }
 
 function nameMistake(event: Event, expected: Event | undefined): string {
-  if (expected === undefined || event.revision < expected.revision)
+  if (expected === undefined || event.revision < expected.revision) {
     return 'has repeated an event, or made one up'
-  if (event.revision > expected.revision || event.key !== expected.key)
+  }
+  if (event.revision > expected.revision || event.key !== expected.key) {
     return 'has left out an event, or changed the order'
+  }
   return isDeepStrictEqual(event.after, expected.after) ? 'has a wrong previous value' : 'has a wrong value'
 }

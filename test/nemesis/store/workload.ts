@@ -212,9 +212,10 @@ export class StoreWorkload implements Workload<StoreStats> {
   }
 
   async #untilAllRespond(): Promise<void> {
-    for (const { id } of this.#setting.cluster.nodes)
+    for (const { id } of this.#setting.cluster.nodes) {
       await this.nemesis.ask(`node ${id} to answer a read`, () =>
         this.#clients.send('of the nemesis', id, { type: 'range', prefix: root }),
       )
+    }
   }
 }

@@ -88,8 +88,9 @@ export class Host {
   async #untilRunning(): Promise<void> {
     await waitUntil(async () => {
       const { stdout: state } = await this.exec('systemctl is-system-running --wait')
-      if (state === 'degraded\n')
+      if (state === 'degraded\n') {
         throw new Error(`Host ${this.#node.id} has failed units:\n${await this.run('systemctl --failed')}`)
+      }
       return state === 'running\n'
     })
   }

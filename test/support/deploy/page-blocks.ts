@@ -35,10 +35,11 @@ export function readBlocks(page: string): readonly Block[] {
       .slice(1)
       .map((mark) => mark.split('='))
     const unknown = marks.find(([name]) => !kinds.some((kind) => kind === name))
-    if (marks.length === 0 || unknown !== undefined)
+    if (marks.length === 0 || unknown !== undefined) {
       throw new Error(
         `A block is marked '${info}', so no test runs it. The marks are ${kinds.join(', ')}:\n${text}`,
       )
+    }
     return { text, ...Object.fromEntries(marks.map(([name, value = true]) => [name, value])) }
   })
 }

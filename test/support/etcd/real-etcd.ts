@@ -20,8 +20,9 @@ const files = [
 
 export function readEtcdDefinitions(): Root {
   const root = new protobuf.Root()
-  for (const file of files)
+  for (const file of files) {
     protobuf.parse(readFileSync(`${peers.etcdSources}/${file}`, 'utf8'), root, { keepCase: true })
+  }
   return root
 }
 

@@ -129,8 +129,9 @@ const onMethods: Readonly<Record<string, (target: EtcdTarget) => Attack>> = {
 /** Sends a request in steps that stay within the node's window. */
 function sendLarge(calls: Calls, { bytes, takesStream }: EtcdTarget): Buffer[] {
   const [all, steps] = [message(bytes), [calls.open()]]
-  for (let start = 0; start < all.length; start += 32_768)
+  for (let start = 0; start < all.length; start += 32_768) {
     steps.push(times(2, (half) => calls.send(all.subarray(start + half * 16_384).subarray(0, 16_384))))
+  }
   return takesStream ? steps : [...steps, calls.send(join([]), true)]
 }
 
@@ -199,11 +200,14 @@ function listFloods(): Readonly<Record<string, Attack>> {
 }
 
 export function* listHttp2Rounds(): Iterable<Round> {
-  for (const target of listEtcdTargets())
-    for (const [name, make] of Object.entries(onMethods))
+  for (const target of listEtcdTargets()) {
+    for (const [name, make] of Object.entries(onMethods)) {
       yield { title: `gRPC ${target.title}`, name: `grpc_${name}`, attack: make(target) }
-  for (const [title, attack] of Object.entries(listFloods()))
+    }
+  }
+  for (const [title, attack] of Object.entries(listFloods())) {
     yield { title: `HTTP/2 ${title}`, name: 'flood', attack }
+  }
 }
 
 export function* listLargeHttp2Rounds(): Iterable<Round> {

@@ -33,8 +33,9 @@ for (const name of ['ann', 'bob']) await node.service.identities.addToken(name, 
 
 /** Runs `act` for the numbers below `count`, a hundred at a time. */
 async function repeat(count: number, act: (place: number) => Promise<unknown>): Promise<void> {
-  for (let first = 0; first < count; first += 100)
+  for (let first = 0; first < count; first += 100) {
     await Promise.all(Array.from({ length: Math.min(100, count - first) }, (_, place) => act(first + place)))
+  }
 }
 
 async function send(method: 'PUT' | 'POST', url: string, payload: object | string = {}): Promise<void> {

@@ -121,16 +121,18 @@ function* listGatewayRounds(): Iterable<Round> {
   const targets = listEtcdTargets()
   for (const target of targets) yield* listAttacks(makeGatewayTarget(target))
   const large = listLargeEtcdTargets().map((target) => makeGatewayTarget(target))
-  for (const target of targets.filter(({ title }) => title === 'KV/Put' || title === 'Watch/Watch'))
+  for (const target of targets.filter(({ title }) => title === 'KV/Put' || title === 'Watch/Watch')) {
     large.push(
       makeGatewayTarget({ ...target, title: `${target.title} with many requests` }, '{}'.repeat(1e6)),
     )
-  for (const target of large)
+  }
+  for (const target of large) {
     yield {
       title: target.title,
       name: 'large',
       attack: { connections: 10, steps: [format(target, withToken)], reads: 'all' },
     }
+  }
 }
 
 /** Time after which an attack through HTTP/2 or WebSockets ends if it reads its answers, in milliseconds. */
@@ -171,10 +173,11 @@ export class OverloadTest implements AsyncDisposable {
 
   /** `routes` are those of the OpenAPI document, and some requests that have no route. */
   async *listRounds(front: Front): AsyncIterable<Round> {
-    if (front !== 'routes' && front !== 'websocket')
+    if (front !== 'routes' && front !== 'websocket') {
       return yield* { gateway: listGatewayRounds, http2: listHttp2Rounds, uploads: listLargeHttp2Rounds }[
         front
       ]()
+    }
     for (const route of this.#routes) {
       const { applied } = JSON.parse(await this.ask('GET', '/queries/admin/replica')).result
       const target = makeTarget(route, applied)
@@ -274,8 +277,9 @@ export class OverloadTest implements AsyncDisposable {
       const status = {}
       for (const event of ['response', 'trailers']) call.on(event, (fields) => Object.assign(status, fields))
       const response = await text(call.end('\0\0\0\0\x05\x0a\x03own'))
-      if (!response.includes('value'))
+      if (!response.includes('value')) {
         throw new Error(`KV/Range has failed: ${JSON.stringify({ status, rstCode: call.rstCode })}`)
+      }
     } finally {
       session.destroy()
     }

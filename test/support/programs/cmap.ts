@@ -68,10 +68,11 @@ const cmapOperations = {
   },
   /** Starts and ends `times` trackings. Returns the number of native callbacks that are left. */
   trackMany(name: string, key: string, times: number) {
-    for (let i = 0; i < times; i++)
+    for (let i = 0; i < times; i++) {
       handle(name)
         .track(key, ['MODIFY'], () => {})
         .delete()
+    }
     return nativeCallbackCount()
   },
   dispatch: (name: string, flag: DispatchFlag) => handle(name).dispatch(flag),

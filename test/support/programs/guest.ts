@@ -21,21 +21,24 @@ function listHolders(): Map<string, object> {
     const exported = process.getBuiltinModule(name) as object
     add(`node:${name}`, exported)
     // Node defines some exports only when they are first read.
-    for (const [key, value] of Object.entries(exported))
+    for (const [key, value] of Object.entries(exported)) {
       if (typeof value === 'function') add(`node:${name}.${key}`, value)
+    }
   }
   return holders
 }
 
 function describeProcess(holders: ReadonlyMap<string, object>): Map<string, unknown> {
   const facts = new Map<string, unknown>()
-  for (const [name, holder] of holders)
+  for (const [name, holder] of holders) {
     for (const key of Reflect.ownKeys(holder)) {
       const { get, value } = Object.getOwnPropertyDescriptor(holder, key) as PropertyDescriptor
       facts.set(`${name}.${String(key)}`, get ?? value)
     }
-  for (const name of process.eventNames())
+  }
+  for (const name of process.eventNames()) {
     facts.set(`listeners of ${String(name)}`, process.listenerCount(name))
+  }
   return facts.set('umask', process.umask()).set('environment', JSON.stringify(process.env))
 }
 

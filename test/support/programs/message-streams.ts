@@ -71,8 +71,13 @@ serve({
     stopped = false
     return new Promise<number>((resolve) => {
       sendNext = () => {
-        while (number < count && !stopped && channel?.send(make(stream, number, Math.max(size, headerBytes))))
+        while (
+          number < count &&
+          !stopped &&
+          channel?.send(make(stream, number, Math.max(size, headerBytes)))
+        ) {
           number++
+        }
         if (number === count || stopped) resolve(number)
       }
       sendNext()

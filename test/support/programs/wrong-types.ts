@@ -56,22 +56,27 @@ async function sweep(target: object, samples: Samples): Promise<void> {
   const isClass = typeof target === 'function'
   const owner = isClass ? target.name : target.constructor.name
   const own = Object.getOwnPropertyDescriptors(isClass ? target : Object.getPrototypeOf(target))
-  for (const [name, { value }] of Object.entries(own))
-    if (typeof value === 'function' && !(name in samples) && !/^[\w ]+\(\)/.test(`${value}`))
+  for (const [name, { value }] of Object.entries(own)) {
+    if (typeof value === 'function' && !(name in samples) && !/^[\w ]+\(\)/.test(`${value}`)) {
       console.log(`${owner}.${name} has no sample`)
-  for (const [name, lists] of Object.entries(samples))
+    }
+  }
+  for (const [name, lists] of Object.entries(samples)) {
     for (const list of lists) {
       const valid = list.map(unwrap)
-      for (const [place, argument] of list.entries())
+      for (const [place, argument] of list.entries()) {
         for (const wrong of listWrong(valid[place], argument instanceof Optional)) {
           const args = valid.with(place, wrong)
           const error = await call(target, name, args).catch((error: Error) => error)
-          if (!error || !isHelpful(error))
+          if (!error || !isHelpful(error)) {
             console.log(`${owner}.${name} ${inspect(args, { breakLength: 999 })}: ${error ?? 'accepted'}`)
+          }
           count++
         }
+      }
       await call(target, name, valid)
     }
+  }
 }
 
 const options = { autoDispatch: true, waitOn: 'thread' }

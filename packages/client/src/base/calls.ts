@@ -167,11 +167,12 @@ export class ServiceCalls<Types extends Operations = Record<Kind, AnyCalls>> {
     input: InputOf<Types['queries'][Name]>,
     options?: QueryOptions & RetryOptions,
   ): AsyncGenerator<ResultOf<Types['queries'][Name]> extends Page<infer Item> ? Item : never, void> {
-    for await (const page of this.pages(name, input, options))
+    for await (const page of this.pages(name, input, options)) {
       for (const item of (page as Page<never>).items) {
         throwIfAborted(this.nodes.closed)
         yield item
       }
+    }
   }
 
   /**
@@ -187,9 +188,11 @@ export class ServiceCalls<Types extends Operations = Record<Kind, AnyCalls>> {
   ): AsyncGenerator<{ readonly value: ResultOf<Types['watches'][Name]> | null; readonly node: Node }, void> {
     checkSignalOption(options)
     const request = (): Request => this.request('watches', name, input())
-    for await (const { event, data, node } of follow(this.nodes, request, { kind: 'wait', ...options }))
-      if (event !== 'open')
+    for await (const { event, data, node } of follow(this.nodes, request, { kind: 'wait', ...options })) {
+      if (event !== 'open') {
         yield { value: event === 'item' ? (this.#codec.decode(data) as never) : null, node }
+      }
+    }
   }
 
   watch<Name extends keyof Types['watches']>(
@@ -229,8 +232,9 @@ export class ServiceCalls<Types extends Operations = Record<Kind, AnyCalls>> {
   /** Returns the result in a response. @throws {ServiceError} the response reports a failure */
   read<Result>(response: NodeResponse): Result {
     const failure = failureOf(response)
-    if (failure === null)
+    if (failure === null) {
       return this.#codec.decode(resultOf<{ readonly result?: unknown }>(response).result) as Result
+    }
     if (!('data' in failure)) throw errorOf(response)
     throw new ServiceRejection(
       failure.code,

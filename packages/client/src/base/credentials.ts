@@ -56,8 +56,9 @@ export class Credentials {
   renew(used: CurrentCredentials, isDenied: boolean): boolean {
     const { token, tls } = this.current
     const read = { ...tls, ...this.#options.reloadTls?.() }
-    if ((['ca', 'cert', 'key'] as const).some((name) => `${read[name]}` !== `${tls[name]}`))
+    if ((['ca', 'cert', 'key'] as const).some((name) => `${read[name]}` !== `${tls[name]}`)) {
       this.current = { token, tls: read }
+    }
     const mayChange = isDenied && typeof this.#options.token === 'function'
     if (mayChange && token === used.token) this.current = { ...this.current, token: null }
     return mayChange || this.current.tls !== used.tls
@@ -65,8 +66,9 @@ export class Credentials {
 }
 
 function checkToken(token: Token): Token {
-  if (token === undefined || (typeof token === 'string' && /^[!-~]{0,16000}$/.test(token)))
+  if (token === undefined || (typeof token === 'string' && /^[!-~]{0,16000}$/.test(token))) {
     return token || undefined
+  }
   throw new TypeError(
     'The token must be a string of at most 16,000 ASCII characters, without spaces or line breaks',
   )

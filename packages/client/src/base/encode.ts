@@ -12,8 +12,9 @@ export function rejectField(field: string, rule: string, given: unknown): never 
 
 /** Describes a value for an error message. */
 function show(given: unknown): string {
-  if (typeof given === 'string')
+  if (typeof given === 'string') {
     return `'${JSON.stringify(given.slice(0, 100)).slice(1, -1)}${given.length > 100 ? '…' : ''}'`
+  }
   if (typeof given === 'bigint') return `${given}n`
   if (typeof given === 'function') return 'a function'
   if (typeof given !== 'object' || given === null) return String(given)
@@ -33,8 +34,9 @@ export function encodeJson(value: unknown): string {
 }
 
 function checkParts(value: unknown, path: readonly string[]): void {
-  if (typeof value === 'number' && !Number.isFinite(value))
+  if (typeof value === 'number' && !Number.isFinite(value)) {
     rejectField(path.join('.'), 'be a finite number', value)
+  }
   if (typeof value !== 'object' || value === null || 'toJSON' in value) return
   for (const [key, part] of Object.entries(value)) {
     // Many parsers lose this key, so the service rejects the whole body.

@@ -70,10 +70,11 @@ test('a stall and its handshake extend the deadline, but a node that hangs or ha
     let count = 0
     const server = createStandIn((_, response) => {
       const result = responses[Math.min(count++, responses.length - 1)]
-      if (result)
+      if (result) {
         response
           .writeHead(result[0], { 'quorate-node': 1 })
           .end(JSON.stringify({ error: { code: result[1], message: '' } }))
+      }
     })
     const nodes = new Nodes([await listen(server)], { responseTimeoutMs: 1_000 }, 0)
     await nodes.ask(() => ({ method: 'GET', path: '/' })).catch(() => {})

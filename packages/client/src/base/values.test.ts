@@ -39,7 +39,7 @@ const values = [
 ]
 
 test('typed JSON keeps every value, in every container', () => {
-  for (const value of values)
+  for (const value of values) {
     for (const whole of [
       value,
       [value],
@@ -47,8 +47,10 @@ test('typed JSON keeps every value, in every container', () => {
       { $value: value },
       new Set([value]),
       new Map([[value, value]]),
-    ])
+    ]) {
       deepStrictEqual(sent(whole), whole)
+    }
+  }
   is((sent(new Date(Number.NaN)) as Date).getTime().toString(), 'NaN')
 })
 
@@ -71,12 +73,14 @@ test('a value that cannot be sent is refused with its place', () => {
     Promise.resolve(),
     new Error(),
     cycle,
-  ])
-    for (const codec of [typedJson, plainJson])
+  ]) {
+    for (const codec of [typedJson, plainJson]) {
       throws(
         () => codec.encode(value),
         (error: unknown) => error instanceof TypeError,
       )
+    }
+  }
 })
 
 test('malformed typed JSON is refused', () => {
@@ -87,11 +91,12 @@ test('malformed typed JSON is refused', () => {
     ...each,
     more: 1,
   }))
-  for (const json of [deep, { $map: [1] }, { $map: [[1]] }, ...padded, ...malformed])
+  for (const json of [deep, { $map: [1] }, { $map: [[1]] }, ...padded, ...malformed]) {
     throws(
       () => typedJson.decode(json),
       (error: unknown) => error instanceof TypeError,
     )
+  }
 })
 
 test('plain JSON has the usual forms, and they can be read again', () => {
@@ -110,8 +115,9 @@ test('plain JSON has the usual forms, and they can be read again', () => {
     set: [1],
   }
   equal(plainJson.encode({ ...typed, $key: 1 }), { ...plain, $key: 1 })
-  for (const [kind, form] of Object.entries(plain))
+  for (const [kind, form] of Object.entries(plain)) {
     deepStrictEqual(fromPlainForm(kind, form), Reflect.get(typed, kind))
+  }
 })
 
 test('a plain form is refused if it could mean something else', () => {
@@ -123,10 +129,12 @@ test('a plain form is refused if it could mean something else', () => {
     '2027-02-30T00:00:00Z',
     '2027-13-01',
     5,
-  ])
+  ]) {
     is(fromPlainForm('date', date), undefined, `${date}`)
-  for (const bigint of ['', '0x10', '1.5', '9'.repeat(10_001), 2 ** 53, 0.5])
+  }
+  for (const bigint of ['', '0x10', '1.5', '9'.repeat(10_001), 2 ** 53, 0.5]) {
     is(fromPlainForm('bigint', bigint), undefined)
+  }
   for (const bytes of ['abc', 'a b=', '====']) is(fromPlainForm('bytes', bytes), undefined)
 })
 

@@ -52,8 +52,9 @@ function encode(value: unknown, wrap: Wrap, path: unknown[]): unknown {
   if (typeof value === 'bigint') return wrap('bigint', `${value}`)
   if (Object.is(value, -0)) return wrap('number', '-0')
   if (typeof value === 'number') return Number.isFinite(value) ? value : wrap('number', `${value}`)
-  if (path.length === depthMax)
+  if (path.length === depthMax) {
     throw new TypeError(`The value has more than ${depthMax} levels, or contains itself`)
+  }
   return encodeObject(value, wrap, path)
 }
 
@@ -71,11 +72,12 @@ function encodeObject(value: unknown, wrap: Wrap, path: unknown[]): unknown {
   if (type === 'Date') return wrap('date', (value as Date).toJSON())
   if (type === 'Uint8Array') return wrap('bytes', toBase64(value as Uint8Array))
   if (type === 'Set') return wrap('set', Array.from(value as Set<unknown>, inner))
-  if (type === 'Map')
+  if (type === 'Map') {
     return wrap(
       'map',
       Array.from(value as Map<unknown, unknown>, (pair, at) => pair.map((part) => inner(part, at))),
     )
+  }
   if (type !== 'Object' || !isPlain(value as object)) {
     const name = (value as object).constructor?.name || type
     throw new TypeError(
@@ -183,7 +185,8 @@ export function fromBase64(form: string): Uint8Array {
 export function toBase64(bytes: Uint8Array): string {
   let text = ''
   // A function accepts only a limited number of arguments.
-  for (let at = 0; at < bytes.length; at += 8192)
+  for (let at = 0; at < bytes.length; at += 8192) {
     text += String.fromCharCode(...bytes.subarray(at, at + 8192))
+  }
   return btoa(text)
 }

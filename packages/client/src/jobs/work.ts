@@ -45,10 +45,12 @@ const outputMax = 10_000
 
 /** @throws {ServiceError} `bad-request` */
 export function checkHandlers(handlers: Readonly<Record<string, Handler>>): void {
-  if (typeof handlers !== 'object' || handlers === null)
+  if (typeof handlers !== 'object' || handlers === null) {
     rejectField('handlers', 'be an object with a function for each name', handlers)
-  for (const [name, handler] of Object.entries(handlers))
+  }
+  for (const [name, handler] of Object.entries(handlers)) {
     if (typeof handler !== 'function') rejectField(`handlers.${name}`, 'be a function', handler)
+  }
 }
 
 /** Performs runs until the signal fires, and then waits until the last one has finished. */
@@ -63,9 +65,11 @@ export async function performWork(
   const workers = new Map<RunWorker, Promise<unknown>>()
   try {
     for await (const { value, node } of calls.stream('attempts', () => input, retry)) {
-      if (value?.type === 'stop')
-        for (const worker of workers.keys())
+      if (value?.type === 'stop') {
+        for (const worker of workers.keys()) {
           if (worker.run.run === value.run) worker.abort(new Error('The run was stopped'))
+        }
+      }
       if (value?.type !== 'run') continue
       const { run } = value
       const worker = new RunWorker(calls, node, run, warn)

@@ -168,8 +168,9 @@ export class LockClient implements AsyncDisposable {
     this.#own.stop()
     const outcomes: PromiseSettledResult<void>[] = []
     // Sessions may be opened while others are being closed.
-    while (this.#sessions.size > 0)
+    while (this.#sessions.size > 0) {
       outcomes.push(...(await Promise.allSettled([...this.#sessions].map((session) => session.close()))))
+    }
     this.#calls.nodes.close()
     for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason
   }

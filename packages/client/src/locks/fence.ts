@@ -35,14 +35,16 @@ export class Fence {
    */
   check(lock: string, token: number): void {
     // NaN is not lower than anything, so it would always pass.
-    if (!Number.isSafeInteger(token))
+    if (!Number.isSafeInteger(token)) {
       throw new ServiceError('bad-request', `${token} is not a fencing token of '${lock}'`)
+    }
     const highest = this.#seen.get(lock) ?? 0
-    if (token < highest)
+    if (token < highest) {
       throw new ServiceError(
         'stale-token',
         `Token ${token} of '${lock}' is outdated, because a later holder has used token ${highest}: stop your work`,
       )
+    }
     if (token > highest) this.#seen.set(lock, token)
   }
 }

@@ -98,16 +98,18 @@ export async function acquire(
   } catch (error) {
     if (isAccepted || (isSent && !isUnapplied(error))) commands.withdraw(id, locks)
     // The node reports a deadlock after a command that has only counted the work of its search.
-    if (error instanceof ServiceRejection && error.code === 'deadlock')
+    if (error instanceof ServiceRejection && error.code === 'deadlock') {
       throw new ServiceRejection(error.code, error.message, error.data, 'unapplied')
+    }
     throw error
   } finally {
     wanted?.dispose()
   }
   // If this process was paused before it could read the response, others may have got the locks since.
   throwIfAborted(commands.lease.signal)
-  if (response.status === 'none' && isEndless)
+  if (response.status === 'none' && isEndless) {
     throw new ServiceError('released-by-operator', 'An operator took the lock away as soon as it was granted')
+  }
   return response.status === 'granted' ? { id, tokens: response.tokens } : null
 }
 

@@ -40,9 +40,11 @@ export class LossWatcher {
         if (hasFailed) await this.#look()
         for await (const { value } of calls.stream('losses', () => ({ session }), { signal: lease.signal })) {
           if (value?.type === 'lost') this.#lose(value.id)
-          else if (value?.type === 'session-ended')
+          else if (value?.type === 'session-ended') {
             lease.end(new ServiceError('session-ended', `The group has closed the session: ${value.reason}`))
-          else await this.#look()
+          } else {
+            await this.#look()
+          }
         }
       } catch (error) {
         if (!(error instanceof ServiceError)) throw error

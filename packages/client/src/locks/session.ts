@@ -96,11 +96,12 @@ export class Session implements AsyncDisposable {
     const opened = calls.read<Opened>(response)
     const { session, ttlMs } = opened
     const { graceMs = defaultGraceMs(ttlMs) } = options
-    if (!(graceMs < ttlMs))
+    if (!(graceMs < ttlMs)) {
       throw new ServiceError(
         'bad-request',
         `The service lets a session live for ${ttlMs} ms, so a grace of ${graceMs} ms is too long: give a shorter one`,
       )
+    }
     const warning = shortSessionWarning(opened, ttlMs, graceMs)
     if (warning !== null) warn(warning)
     return new Session(calls, session, { sentAtMs: openedAtMs, ttlMs, graceMs })

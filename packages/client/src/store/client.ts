@@ -158,8 +158,9 @@ export class StoreClient implements AsyncDisposable {
     try {
       return (await this.#calls.submit('compact', input)).compacted
     } catch (error) {
-      if (error instanceof ServiceError && error.code === 'compacted')
+      if (error instanceof ServiceError && error.code === 'compacted') {
         return error.details['compacted'] as number
+      }
       throw error
     }
   }

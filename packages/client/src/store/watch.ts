@@ -39,15 +39,16 @@ export async function* watchKeys(
     }
     for (const name of gone.values()) yield { type: 'delete', ...name, revision: after }
     // A value has only whole transactions, so the next stream can start exactly after its last change.
-    for await (const { value } of calls.stream('changes', () => ({ prefix, after }), retry))
+    for await (const { value } of calls.stream('changes', () => ({ prefix, after }), retry)) {
       for (const change of value ?? []) {
         retry.hasStarted = true
         after = change.revision
         yield change
       }
+    }
   }
 
-  for (;;)
+  for (;;) {
     try {
       for await (const change of startOver()) {
         throwIfAborted(signal)
@@ -62,4 +63,5 @@ export async function* watchKeys(
       throwIfAborted(signal)
       if (!(error instanceof ServiceError && lostRevision.includes(error.code))) throw error
     }
+  }
 }

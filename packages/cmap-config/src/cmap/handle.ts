@@ -114,8 +114,9 @@ export abstract class CmapHandle extends Handle<Trackings> {
   /** Encodes `flags` as the `track_type` of cmap_track_add(3). @throws {CorosyncError} `CS_ERR_INVALID_PARAM` */
   protected encodeTracking(key: string, flags: readonly CmapTrackFlag[]): number {
     const bits = encodeFlags('cmap_track_add', flags, trackFlags)
-    if (bits === trackFlags.PREFIX)
+    if (bits === trackFlags.PREFIX) {
       rejectArgument('cmap_track_add', 'flags must include ADD, DELETE or MODIFY', flags)
+    }
     if (flags.includes('PREFIX') && !this.#isStats) checkPrefix(key)
     return bits
   }

@@ -84,8 +84,9 @@ for (const Order of [Daemon, OldestFirst]) {
       ['c', 1],
       ['a', 4],
       ['c', undefined],
-    ] as const)
+    ] as const) {
       daemon.set(key, value)
+    }
     equal(reported, ['set a 1→2'])
     daemon.set(reloadKey, 0)
     daemon.set('a', 5)

@@ -53,8 +53,9 @@ export class Tracked {
     const differences = this.#known.flush()
     const actualCause = this.#reconnected ? 'reconnect' : cause
     this.#reconnected = false
-    if (differences.length > 0 && !this.#stopped)
+    if (differences.length > 0 && !this.#stopped) {
       callHandler(this.#handler, { cause: actualCause, differences })
+    }
   }
 
   stop(): void {

@@ -31,10 +31,11 @@ export const splitKeys = (keys: CmapKeys): readonly CmapKeys[] =>
 
 /** @throws {CorosyncError} `CS_ERR_INVALID_PARAM`: a tracking of this prefix can crash the daemon */
 export function checkPrefix(prefix: string): void {
-  if (fatalKey.startsWith(prefix))
+  if (fatalKey.startsWith(prefix)) {
     rejectArgument(
       'cmap_track_add',
       `Corosync crashes at "pcs quorum unblock" if a tracked prefix covers ${fatalKey}. Track a longer prefix, or single keys`,
       prefix,
     )
+  }
 }

@@ -80,8 +80,9 @@ const real = (Cells: typeof Float32Array | typeof Float64Array): Codec => ({
 const text: Codec = {
   encode(value: string) {
     if (typeof value !== 'string') return undefined
-    if (value.includes('\0'))
+    if (value.includes('\0')) {
       throw new RangeError('A string in CMAP ends at its first NUL. Use the type binary.')
+    }
     return Buffer.from(value)
   },
   decode: (bytes) => Buffer.from(bytes.subarray(0, -1)).toString(),
@@ -143,8 +144,9 @@ export function withAddress(bytes: Uint8Array): Uint8Array {
  */
 export function makeValue<Type extends CmapType>(type: Type, value: CmapInput<Type>): CmapValue {
   const bytes = encodeValue(type, value)
-  if (bytes.length >= valueBytesMax)
+  if (bytes.length >= valueBytesMax) {
     throw new RangeError(`The value has ${bytes.length} bytes. CMAP accepts at most ${valueBytesMax - 1}.`)
+  }
   return decodeValue(type, type === 'string' ? Buffer.concat([bytes, Buffer.alloc(1)]) : bytes)
 }
 

@@ -48,15 +48,17 @@ export async function liveConfig<Schema extends StandardSchemaV1>(
 ): Promise<LiveConfig<StandardSchemaV1.InferOutput<Schema>>> {
   type Value = StandardSchemaV1.InferOutput<Schema>
   const { map, schema, invalid = warn } = options
-  if (typeof schema?.['~standard']?.validate !== 'function')
+  if (typeof schema?.['~standard']?.validate !== 'function') {
     throw new TypeError(
       'liveConfig: the schema does not implement Standard Schema: it has no "~standard". Use zod 4.2 or later, for example.',
     )
+  }
   const { problem } = Shape.of(schema)
-  if (problem !== null)
+  if (problem !== null) {
     throw new TypeError(
       `liveConfig needs the schema's JSON Schema to convert values, but ${problem}. Use zod 4.2 or later, or wrap the schema, as with valibot's toStandardJsonSchema.`,
     )
+  }
   const { separator = '.' } = map
   const prefix =
     options.prefix === '' || options.prefix.endsWith(separator) ? options.prefix : options.prefix + separator

@@ -82,8 +82,9 @@ export function nest(
     const names = [...section.keys()]
     const container = own.container ?? (section === root ? 'object' : guessContainer(section))
     // `fromEntries` defines properties, so a key named `__proto__` is an ordinary one.
-    if (container === 'object' || !names.every(isIndex))
+    if (container === 'object' || !names.every(isIndex)) {
       return Object.fromEntries(names.map((name) => [name, valueAt(name)]))
+    }
     section.items = orderItems(names, own.positions)
     return section.items.map(valueAt)
   }

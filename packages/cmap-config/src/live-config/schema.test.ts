@@ -255,13 +255,14 @@ const conversions: Record<string, readonly [string, z.ZodType, ...(readonly [unk
   ],
 }
 
-for (const [title, [name, field, ...pairs]] of Object.entries(conversions))
+for (const [title, [name, field, ...pairs]] of Object.entries(conversions)) {
   test(`a value is converted for a ${title}, or else rejected`, async () => {
     for (const [given, expected] of pairs) {
       const { value, refused } = await read(z.object({ [name]: field }), { [name]: given })
       equal(refused.length > 0 ? rejected : value?.[name], expected, `${given}`)
     }
   })
+}
 
 test('a union takes the variant to which the keys belong', async () => {
   const x = z.object({ x: z.int() })
@@ -354,12 +355,13 @@ const unplaced: readonly (readonly [Record<string, string>, string, RegExp])[] =
   [{ 'labels.__proto__': 'x' }, 'labels.__proto__', /no such key/],
 ]
 
-for (const [keys, key, reason] of unplaced)
+for (const [keys, key, reason] of unplaced) {
   test(`${key} has no place in the result, and is reported`, async () => {
     const { value, refused, reasons } = await read(schema, keys)
     equal([value?.isOn, refused], [false, [key]])
     assert.match(String(reasons), reason)
   })
+}
 
 test('declared keys, and any key of a record or a loose object, are not reported', async () => {
   const keys = {

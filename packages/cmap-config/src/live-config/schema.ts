@@ -69,9 +69,11 @@ function removeMisplaced(
     const reason = shape.explainStray(path.split(separator))
     if (reason !== undefined && readings.delete(path)) rejections.set(path, reason)
   }
-  for (const [path, below] of levelsOf(readings.keys(), separator))
-    if (readings.delete(path))
+  for (const [path, below] of levelsOf(readings.keys(), separator)) {
+    if (readings.delete(path)) {
       rejections.set(path, `it cannot have a value, because it is the section that contains ${below}`)
+    }
+  }
   return rejections
 }
 
@@ -110,11 +112,13 @@ function findUnknownKeys(
     const meant = suggestName(name, known)
     const hint = meant === undefined ? '' : `. Did you mean ${meant}?`
     const section = locate([...parent, name])
-    if (parent.length > 0 && readings.has(locate(parent)))
+    if (parent.length > 0 && readings.has(locate(parent))) {
       reasons.set(section, `its JSON has the unknown field ${name}${hint}`)
-    else
-      for (const path of found.keys())
+    } else {
+      for (const path of found.keys()) {
         if (isWithin(path, section, separator)) reasons.set(path, `there is no such key${hint}`)
+      }
+    }
   }
   return reasons
 }
@@ -133,8 +137,9 @@ function fallBack(
   separator: string,
 ): void {
   for (const other of [...readings.keys()]) if (isWithin(other, path, separator)) readings.delete(other)
-  for (const [other, reading] of last ?? [])
+  for (const [other, reading] of last ?? []) {
     if (isWithin(other, path, separator)) readings.set(other, reading)
+  }
 }
 
 /** Returns the value. A bigint becomes a number if it is a safe integer. */
@@ -145,8 +150,10 @@ export function firstReading<Entry extends SourceValue>({ value }: Entry): unkno
 /** Returns a map from each level to a path below it. The path `a.b.c` has the levels `a` and `a.b`. */
 export function levelsOf(paths: Iterable<string>, separator = '.'): Map<string, string> {
   const levels = new Map<string, string>()
-  for (const path of paths)
-    for (let dot = path.indexOf(separator); dot !== -1; dot = path.indexOf(separator, dot + 1))
+  for (const path of paths) {
+    for (let dot = path.indexOf(separator); dot !== -1; dot = path.indexOf(separator, dot + 1)) {
       levels.set(path.slice(0, dot), path)
+    }
+  }
   return levels
 }

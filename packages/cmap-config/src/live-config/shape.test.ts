@@ -73,16 +73,18 @@ const deletions: Record<string, readonly [z.ZodType, Keys, string, unknown]> = {
   ],
 }
 
-for (const [name, [a, keys, deleted, expected]] of Object.entries(deletions))
+for (const [name, [a, keys, deleted, expected]] of Object.entries(deletions)) {
   test(`deleting ${name} has the same result before and after a restart`, async () => {
     const schema = z.object({ a }).transform((value) => value.a)
     const map = new MemoryMap(inApp(keys))
     const running = await open(map, schema)
     await map.delete(`app.${deleted}`)
     await setImmediate()
-    for (const { value, problems } of [running, await open(map, schema)])
+    for (const { value, problems } of [running, await open(map, schema)]) {
       deepStrictEqual([value, problems], [expected, []])
+    }
   })
+}
 
 test('JSON is parsed for an array or an object, but not for a string', async () => {
   const map = new MemoryMap(inApp({ names: '["a","b"]', db: '{"pool":9}', text: '["a"]' }))
@@ -110,8 +112,9 @@ test('a default of the whole configuration applies without keys, and a recursive
 })
 
 test('an invalid value does not become an empty section', async () => {
-  for (const keys of [{ names: '["a"' }, { 'names.first': 'a' }] as Keys[])
+  for (const keys of [{ names: '["a"' }, { 'names.first': 'a' }] as Keys[]) {
     await rejects(open(new MemoryMap(inApp(keys)), z.object({ names })), { name: 'ConfigError' })
+  }
 })
 
 /** A random schema. `draw` returns random valid keys at and below `path`, and the value that they stand for. */
@@ -196,15 +199,17 @@ test("with random schemas and edits, the running value of valid keys equals a fr
       keys = next.keys
       await setImmediate()
       await using fresh = await open(map, schema)
-      for (const { value, problems } of [running, fresh])
+      for (const { value, problems } of [running, fresh]) {
         deepStrictEqual({ seed, keys, value, problems }, { seed, keys, value: next.value, problems: [] })
+      }
     }
   }
 })
 
 test('a start fails if the only item of a list or record is invalid, and there is no default', async () => {
-  for (const a of [z.array(z.int()), flags])
+  for (const a of [z.array(z.int()), flags]) {
     await rejects(open(new MemoryMap({ 'app.a.0': 'bad' }), z.object({ a })), { name: 'ConfigError' })
+  }
 })
 
 test('a stray key in a list is rejected alone', async () => {

@@ -162,8 +162,9 @@ export class Shape {
   explainStray([name, ...deeper]: readonly string[]): string | undefined {
     if (name === undefined) return undefined
     if (this.isScalar) return 'it lies below a key that takes a value, and is no section'
-    if (this.container === 'array' && !isIndex(name))
+    if (this.container === 'array' && !isIndex(name)) {
       return 'it lies in a list, whose items must have numbers as names'
+    }
     return this.at(name).explainStray(deeper)
   }
 
@@ -306,7 +307,8 @@ function allowsValue(schema: JsonSchema, value: unknown): boolean {
 function hasType(value: unknown, type: string): boolean {
   if (type === 'integer') return Number.isInteger(value)
   if (type === 'array') return Array.isArray(value)
-  if (type === 'object')
+  if (type === 'object') {
     return typeof value === 'object' && !Array.isArray(value) && !(value instanceof Uint8Array)
+  }
   return typeof value === type
 }

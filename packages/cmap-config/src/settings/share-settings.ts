@@ -44,10 +44,11 @@ export async function shareSettings<M extends Machine>(
   source: WritableMap,
   options: ShareSettingsOptions = {},
 ): Promise<SharedSettings> {
-  if (replica?.internals === undefined || typeof source?.set !== 'function')
+  if (replica?.internals === undefined || typeof source?.set !== 'function') {
     throw new TypeError(
       'shareSettings needs a replica and a map. Did you forget to await openReplica or Cmap.open?',
     )
+  }
   const { prefix = `quorate.${replica.status.group}.`, warning = warnProcess } = options
   const fullPrefix = prefix.endsWith('.') ? prefix : `${prefix}.`
   checkKeys(replica.internals, fullPrefix)
@@ -81,15 +82,17 @@ function checkKeys({ settingsSections }: Replica['internals'], prefix: string): 
   const keys = settingsSections.flatMap((section) =>
     section.names.map((name) => prefix + section.prefix + name),
   )
-  if (keys.length === 0)
+  if (keys.length === 0) {
     throw new TypeError(
       'shareSettings: the machine has no settings. Declare them in defineMachine, as in settings: z.object({ step: z.int().default(1) })',
     )
+  }
   const wrong = keys.find((key) => !isKey(key))
-  if (wrong !== undefined)
+  if (wrong !== undefined) {
     throw new RangeError(
       `shareSettings: "${wrong}" cannot be a key. A key has ${keyRule}. Choose another prefix: { prefix: 'quorate.NAME' }.`,
     )
+  }
 }
 
 function warnProcess({ kind, message }: SettingsWarning): void {

@@ -41,8 +41,9 @@ export function checkChanges(
     else rejected.set(property, reason)
   }
   const merged = schema?.merge(values, converted)
-  for (const [property, reason] of merged?.rejected ?? [])
+  for (const [property, reason] of merged?.rejected ?? []) {
     rejected.set(property, hideValues(reason, converted))
+  }
   const accepted = Object.keys(converted).filter((property) => !rejected.has(property))
   return { valid: pick(merged?.values ?? {}, accepted), rejected }
 }

@@ -22,14 +22,16 @@ export async function listAcceptedMistakes(transport: Transport, group: string):
       (async (wrong) => (await transport.trackFailureDetection?.(wrong))?.close()),
   }
   const accepted: string[] = []
-  for (const [argument, call] of Object.entries(calls))
-    for (const wrong of call === undefined ? [] : wrongValues)
+  for (const [argument, call] of Object.entries(calls)) {
+    for (const wrong of call === undefined ? [] : wrongValues) {
       try {
         await call?.(wrong)
         accepted.push(`${inspect(wrong)} as ${argument}`)
       } catch (error) {
         if (Object(error).code !== 'BadOption') accepted.push(`${inspect(wrong)} as ${argument}: ${error}`)
       }
+    }
+  }
   await channel.close()
   return accepted
 }

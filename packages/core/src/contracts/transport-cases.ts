@@ -134,12 +134,13 @@ export const membershipScenes: Scenes = {
   },
 
   async 'an invalid group name is rejected with a BadOption'(stage) {
-    for (const name of ['', 'x'.repeat(128), 'é'.repeat(64), 'nul\0inside'])
+    for (const name of ['', 'x'.repeat(128), 'é'.repeat(64), 'nul\0inside']) {
       await assert.rejects(
         stage.cluster.join(stage.node(1), name),
         { name: 'QuorateError', code: 'BadOption' },
         `${JSON.stringify(name)} must be rejected`,
       )
+    }
   },
 
   async 'an argument of a wrong type is rejected with a BadOption'(stage) {

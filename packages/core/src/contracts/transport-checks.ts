@@ -76,8 +76,9 @@ function viewFlaws({ self, ring }: Stay, view: View): string[] {
   const { members } = view
   const isSorted = members.slice(1).every((each, place) => compareMembers(members[place] as Member, each) < 0)
   if (!isSorted) flaws.push('the members of a view are not sorted')
-  if (ringKey(view.ring) !== ring)
+  if (ringKey(view.ring) !== ring) {
     flaws.push(`a view with the cause 'membership' names another ring than ${ring}`)
+  }
   return flaws
 }
 
@@ -203,8 +204,9 @@ const keysIn = (stay: Stay): string[] => messagesIn(stay).map(({ key }) => key)
 
 function firstDifference(a: readonly string[], b: readonly string[]): string | undefined {
   for (let index = 0; index < Math.max(a.length, b.length); index++) {
-    if (a[index] !== b[index])
+    if (a[index] !== b[index]) {
       return `${a[index] ?? 'nothing'} against ${b[index] ?? 'nothing'} at place ${index}`
+    }
   }
   return undefined
 }

@@ -171,8 +171,9 @@ function findMissedView(prefix: Prefix, other: Prefix): string[] {
   for (const { key, view } of prefix.messages) {
     const here = listMembers(view)
     const there = otherViews.get(key) ?? here
-    if (here !== there)
+    if (here !== there) {
       return [`delivered ${key} in the view ${here}, and ${memberKey(other.stay.self)} in ${there}`]
+    }
   }
   return []
 }

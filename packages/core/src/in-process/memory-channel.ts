@@ -95,13 +95,15 @@ export class MemoryChannel implements Channel, Client {
     this.messageBytesMax = options.messageBytesMax
     this.#network = network
     this.#direct = direct
-    if (direct !== undefined)
+    if (direct !== undefined) {
       this.sendTo = (member, bytes) => {
         checkMember(member)
         checkMessage(bytes, this.messageBytesMax)
-        if (this.#isConnected(member))
+        if (this.#isConnected(member)) {
           network.sendTo(member, { type: 'direct', from: self, bytes: new Uint8Array(bytes) })
+        }
       }
+    }
     this.#views = new ViewMerger(self)
     this.joined = new Promise((resolve, reject) => {
       this.#settle = { resolve, reject }
@@ -165,8 +167,9 @@ export class MemoryChannel implements Channel, Client {
     const members = this.#members.filter(
       (each) => !sameMember(each, self) && this.#network.connects(self, each),
     )
-    if (members.length === this.#connections.length && members.every((each) => this.#isConnected(each)))
+    if (members.length === this.#connections.length && members.every((each) => this.#isConnected(each))) {
       return
+    }
     this.#connections = members
     this.#events.push({ type: 'connections', members })
   }

@@ -49,8 +49,9 @@ test('nodes that move to a new ring together exchange the messages that one of t
   network.drain()
   network.partition([[1], [2, 3]])
   network.drain()
-  for (const member of [b, c])
+  for (const member of [b, c]) {
     assert.equal(orderedEvents(member), ['seen by 2', 'members [2,3]', 'ring [2,3]'])
+  }
 })
 
 // A gap is a message that a node lacks, although it has later ones.
@@ -67,8 +68,9 @@ test('after a gap, a received message is delivered if its sender moves to the sa
   assert.equal(orderedEvents(c), [], 'nothing is delivered after the gap while the ring lasts')
   network.partition([[1], [2, 3]])
   network.drain()
-  for (const member of [b, c])
+  for (const member of [b, c]) {
     assert.equal(orderedEvents(member), ['after the gap', 'members [2,3]', 'ring [2,3]'])
+  }
 })
 
 test('after a gap, a received message is not delivered if its sender moves to another ring', async () => {
@@ -141,8 +143,9 @@ test('at a merge, the first messages that a sender has queued do not reach nodes
   network.drain()
   assert.equal(orderedEvents(a).slice(-2), ['third', 'fourth'])
   assert.not(orderedEvents(a).includes('second'))
-  for (const member of [b, c])
+  for (const member of [b, c]) {
     assert.equal(orderedEvents(member).slice(-4), ['first', 'second', 'third', 'fourth'])
+  }
 })
 
 test("a new ring of the same members causes one view, with cause 'ring'", async () => {

@@ -28,8 +28,9 @@ export class MemoryDisk {
 
   /** @throws {Error} the previous storage is still open */
   open(): Storage {
-    if (this.#opened?.inUse === true)
+    if (this.#opened?.inUse === true) {
       throw new Error('This disk is in use: close its storage first, or call crash().')
+    }
     this.#image.dropChunks()
     this.#opened = new MemoryStorage(this.#image)
     return this.#opened

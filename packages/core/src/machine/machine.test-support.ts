@@ -105,8 +105,9 @@ export function startedState<State>(machine: Machine<State>): ReplicatedState<St
 
 /** Throws the first error that a function of the machine threw while the entry was applied. */
 export function throwFailure(applied: Applied): Applied {
-  for (const { name, error } of applied.failures)
+  for (const { name, error } of applied.failures) {
     throw new QuorateError('CommandFailed', `${name}: ${explain(error)}`, { cause: error })
+  }
   return applied
 }
 

@@ -14,12 +14,14 @@ const groupNameBytesMax = 127
  * @throws {QuorateError} `BadOption` if it is not
  */
 export function checkGroupName(group: string): string {
-  if (typeof group !== 'string')
+  if (typeof group !== 'string') {
     badOption(`group must be a string, the name of the group (got ${inspect(group)})`)
+  }
   const bytes = Buffer.byteLength(group)
   if (bytes === 0) badOption('The group name is empty. Give it 1 to 127 bytes')
-  if (bytes > groupNameBytesMax)
+  if (bytes > groupNameBytesMax) {
     badOption(`The group name must have at most ${groupNameBytesMax} bytes (got ${bytes}): ${group}`)
+  }
   if (group.includes('\0')) badOption(`The group name must not contain a NUL byte: ${JSON.stringify(group)}`)
   return group
 }

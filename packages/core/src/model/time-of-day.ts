@@ -24,8 +24,9 @@ const jitterMsMax = 50
 
 /** Returns the time of day after an entry. */
 export function timeOfDayAfter(before: TimeOfDay, body: EntryBody): TimeOfDay {
-  if (body.type === 'view')
+  if (body.type === 'view') {
     return follow(before, { voters: body.voters, clocks: body.clocks.map((clock) => merged(before, clock)) })
+  }
   if (body.type !== 'clock') return before
   const { nodeid, aheadMs } = body
   const clocks = before.clocks.map((clock) => (clock.nodeid === nodeid ? { nodeid, aheadMs } : clock))

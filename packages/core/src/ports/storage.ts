@@ -68,19 +68,23 @@ export function checkWrite(
   log: { readonly start: Index; readonly end: Index },
   chunkBytes: number,
 ): void {
-  if (chunk !== undefined && chunk.offset !== 0 && chunk.offset !== chunkBytes)
+  if (chunk !== undefined && chunk.offset !== 0 && chunk.offset !== chunkBytes) {
     throw new Error(
       `chunk.offset must be ${chunkBytes}, the end of the last chunk, or 0 to start over (got ${chunk.offset}).`,
     )
-  if (snapshot !== undefined && chunkBytes === 0)
+  }
+  if (snapshot !== undefined && chunkBytes === 0) {
     throw new Error('snapshot is set, but no chunk of the new snapshot was written.')
+  }
   const from = begin?.index ?? (archive ? 0 : undefined)
   const { start, end } = from === undefined ? log : { start: from, end: from }
-  if (truncate !== undefined && (truncate < start || truncate > end))
+  if (truncate !== undefined && (truncate < start || truncate > end)) {
     throw new Error(`truncate must be an index of the log, ${start} to ${end} (got ${truncate}).`)
+  }
   const newEnd = (truncate ?? end) + append.length
-  if (forget !== undefined && forget > newEnd)
+  if (forget !== undefined && forget > newEnd) {
     throw new Error(`forget must be at most ${newEnd}, the end of the log (got ${forget}).`)
+  }
 }
 
 /** Contents of the storage when it was opened. */

@@ -22,16 +22,19 @@ export function checkListener(subject: string, listener: unknown): void {
 
 /** Checks the message of `send` or `sendTo`, and throws the errors that `Channel.send` describes. */
 export function checkMessage(bytes: Uint8Array, bytesMax: number): void {
-  if (!isBytes(bytes))
+  if (!isBytes(bytes)) {
     badOption(
       `A message must be one Uint8Array or Buffer (got ${show(bytes)}). Convert it with Buffer.from or Buffer.concat`,
     )
-  if (bytes.length > bytesMax)
+  }
+  if (bytes.length > bytesMax) {
     throw new RangeError(`A message can have at most ${bytesMax} bytes (got ${bytes.length}). Split it.`)
+  }
 }
 
 /** Checks the receiver of `sendTo`. @throws {QuorateError} `BadOption` */
 export function checkMember(member: Member): void {
-  if (!Number.isInteger(member?.nodeid) || !Number.isInteger(member.pid))
+  if (!Number.isInteger(member?.nodeid) || !Number.isInteger(member.pid)) {
     badOption(`sendTo needs a member of a view, such as { nodeid: 1, pid: 4711 } (got ${show(member)})`)
+  }
 }

@@ -302,8 +302,9 @@ testRule(test, remembers, 'credit-forgotten-in-round', (protocol) => {
   const ensemble = withDonors((id) => ({ chunksInFlightMax: id === 3 ? 4 : 1 }), protocol)
   const { state } = ensemble.actor(3)
   ensemble.view([1, 2, 3])
-  while (state.joiner?.creditMax !== 1)
+  while (state.joiner?.creditMax !== 1) {
     ensemble.passSlowly(10, ({ type }) => (type === 'snapshot' ? 20 : 0.2))
+  }
   ensemble.view([1, 2, 3])
   ensemble.deliverUntil(({ type }) => type === 'install')
   ensemble.deliverUntil(({ type }) => type === 'fetch')

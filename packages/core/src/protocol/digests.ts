@@ -48,8 +48,9 @@ export function onDigest(state: State, from: Process, message: DigestMessage): v
 
 function sendDigest(state: State, index: Index, digest: number): void {
   const { group, view, source } = state
-  if (group !== null && view !== null)
+  if (group !== null && view !== null) {
     send(state, { type: 'digest', group, index, format: digestFormat, digest, source })
+  }
 }
 
 /** Repeats this replica's digest once when a different one arrives: its sender may have missed ours (R13.1). */

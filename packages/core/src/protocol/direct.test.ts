@@ -58,7 +58,7 @@ for (const [fault, ackers, title] of [
   ['index-is-commit', [1, 2], 'a voter responds with what it has acked, although it has not seen the commit'],
   ['read-before-index', [1, 2], 'a read waits until the highest index of the responses is committed'],
   ['own-ack-ignored', [2, 3], 'a reader counts its own highest ack'],
-] as const)
+] as const) {
   testRule(test, title, fault, (protocol) => {
     const ensemble = connected(protocol)
     commitOnlyAtNode2(ensemble, ackers)
@@ -73,6 +73,7 @@ for (const [fault, ackers, title] of [
     assert.equal(readable(ensemble, 3), [7])
     assert.match(ensemble.actor(3).wordsRead.join(), /^new/)
   })
+}
 
 testRule(test, 'a read does not share an ASK that was already sent', 'read-shares-sent-ask', (protocol) => {
   const ensemble = connected(protocol)
@@ -212,8 +213,9 @@ test('a message that needs the order of the ring has no effect on the direct cha
   const before = JSON.stringify([state.promised, state.log.last, state.active, state.highestBallotNumber])
   for (const sample of [...Object.values(samples), ensemble.prepareFor(3, 1)]) {
     if (['ask', 'fetch'].includes(sample.type)) continue
-    for (const message of [sample, { ...sample, ballot }])
+    for (const message of [sample, { ...sample, ballot }]) {
       ensemble.input(3, { type: 'direct', received: { from, message } })
+    }
   }
   assert.is(JSON.stringify([state.promised, state.log.last, state.active, state.highestBallotNumber]), before)
   assert.equal(ensemble.takeTranscript(), [])
@@ -237,13 +239,14 @@ function joining(limits = {}, protocol?: Protocol): Ensemble {
 const inRing = (ensemble: Ensemble): string[] =>
   ensemble.takeTranscript().filter((line) => /^\d: (fetch|entries|snapshot)/.test(line))
 
-for (const [name, limits] of Object.entries({ entries: {}, 'a snapshot': bySnapshot }))
+for (const [name, limits] of Object.entries({ entries: {}, 'a snapshot': bySnapshot })) {
   test(`a joiner fetches ${name} without the ring`, () => {
     const ensemble = joining(limits)
     ensemble.deliverDirect()
     assertAllHave(ensemble, words)
     assert.equal(inRing(ensemble), [])
   })
+}
 
 testRule(test, 'a donor keeps a FETCH that overtakes the INSTALL', 'early-fetch-dropped', (protocol) => {
   const ensemble = withNode3Behind({}, protocol)

@@ -21,6 +21,7 @@ export function noteConnections(state: State, members: readonly Member[]): void 
   state.connections = members
   const { installed } = state
   if (installed === null) return
-  for (const participant of installed.install.participants)
+  for (const participant of installed.install.participants) {
     if (!isConnected(state, participant)) installed.silent.delete(participant.incarnation)
+  }
 }

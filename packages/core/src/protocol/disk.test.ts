@@ -284,8 +284,9 @@ test('a replica that leaves its epoch because of a slow disk sets `possible` to 
   ensemble.actor(3).slow = true
   const body = { type: 'tick', timeMs: 1 } as const
   const { ballot } = state.epoch
-  for (let i = 0; i < 3; i++)
+  for (let i = 0; i < 3; i++) {
     ensemble.inject(3, 1, { type: 'propose', ballot, body, payload: encodeBody(body) })
+  }
   assert.not(state.active)
   assert.equal([state.certain, state.possible], [1, 2])
 })

@@ -29,8 +29,9 @@ export function onDirectFetch(state: State, from: Process, request: Fetch): void
 }
 
 export function serveEarlyFetches(state: State): void {
-  for (const { from, request } of state.promise?.earlyFetches.values() ?? [])
+  for (const { from, request } of state.promise?.earlyFetches.values() ?? []) {
     onFetch(state, from, request, true)
+  }
 }
 
 /** Responds to a FETCH with entries, a snapshot or MISMATCH. */
@@ -41,18 +42,22 @@ export function onFetch(state: State, from: Process, request: Fetch, isDirect = 
   const own = log.chainAt(request.index)
   if (own !== undefined && own !== request.chain) {
     const { ballot, index, chain } = request
-    if (index <= state.commit)
+    if (index <= state.commit) {
       send(state, { type: 'mismatch', ballot, joiner: from.incarnation, index, chain })
+    }
     return
   }
   const credit = Math.min(request.credit, isDirect ? state.limits.chunksInFlightMax : roomFor(state, from))
   if (credit <= 0) return
   const { partial, machineVersionMin } = request
   const wanted = { joiner: from, isDirect, partial, credit, machineVersionMin }
-  if (own !== undefined && versionAfter(state, request.index) >= machineVersionMin)
+  if (own !== undefined && versionAfter(state, request.index) >= machineVersionMin) {
     sendEntries(state, wanted, request)
-  else if (versionAfter(state, state.commit) >= machineVersionMin) sendSnapshot(state, wanted, request.index)
-  else onJoinerTooNew(state, from)
+  } else if (versionAfter(state, state.commit) >= machineVersionMin) {
+    sendSnapshot(state, wanted, request.index)
+  } else {
+    onJoinerTooNew(state, from)
+  }
 }
 
 /**

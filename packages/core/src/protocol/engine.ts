@@ -191,8 +191,9 @@ function dispatch(table: Partial<Receivers<Message>>, state: State, { from, mess
 
 function receiveDirect(state: State, received: Received): void {
   const { installed } = state
-  if (installed !== null && participantOf(installed, received.from) !== undefined)
+  if (installed !== null && participantOf(installed, received.from) !== undefined) {
     installed.silent.delete(received.from.incarnation)
+  }
   dispatch(directReceivers, state, received)
 }
 

@@ -147,8 +147,9 @@ function tryCommit(state: State): void {
   if (!active || installed === null) return
   const acked = quorumAckedIndex(installed)
   const index = Math.min(acked, log.last)
-  if (index > installed.install.base && !sameBallot(state.sawCommit, state.epoch.ballot))
+  if (index > installed.install.base && !sameBallot(state.sawCommit, state.epoch.ballot)) {
     noteFirstCommit(state)
+  }
   if (index <= state.commit) return
   commitUpTo(state, index)
   serveReads(state)

@@ -52,14 +52,16 @@ test('short entries do not keep the buffers alive that they arrived in', () => {
     entries.flatMap(({ body, payload }) => [payload.buffer, (body as CommandsBody).commands.buffer]),
   )
   assert.ok([...buffers].reduce((sum, { byteLength }) => sum + byteLength, 0) < 1.5 * log.bytes)
-  for (const [place, { body, payload }] of entries.entries())
+  for (const [place, { body, payload }] of entries.entries()) {
     assert.equal([body, payload], [bodyAt(place + 1), encodeBody(bodyAt(place + 1))])
+  }
 })
 
 test('entries keep their index while earlier ones are forgotten one by one', () => {
   const log = new Log()
-  for (let timeMs = 1; timeMs <= 1000; timeMs++)
+  for (let timeMs = 1; timeMs <= 1000; timeMs++) {
     log.append({ type: 'tick', timeMs }, Uint8Array.of(timeMs % 256))
+  }
   const chains = [log.chainAt(0), ...log.slice(0, 1000).map(({ chain }) => chain)]
   for (let index = 1; index < 1000; index++) {
     log.forget(index)

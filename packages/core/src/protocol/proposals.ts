@@ -206,8 +206,9 @@ export function noteUncommitted(state: State): void {
 }
 
 export function noteCommitted(state: State, entries: readonly Entry[]): void {
-  for (const { body } of entries)
+  for (const { body } of entries) {
     if (state.uncommittedOwn > 0 && isOwn(state, body)) state.uncommittedOwn -= 1
+  }
 }
 
 /** Learns from the machine which of this replica's commands have an outcome, and which session is open. */

@@ -108,8 +108,9 @@ test('a snapshot is resumed after a pause of its donor, although another donor o
   const { state } = ensemble.actor(3)
   ensemble.actor(1).hung = true
   ensemble.takeTranscript()
-  while (!ensemble.takeTranscript().some((line) => line.startsWith('2: snapshot at 10, bytes from 0')))
+  while (!ensemble.takeTranscript().some((line) => line.startsWith('2: snapshot at 10, bytes from 0'))) {
     ensemble.pass(50)
+  }
   assert.ok((state.partial?.bytes ?? 0) >= 120)
   ensemble.actor(1).hung = false
   ensemble.pass(1000)

@@ -34,8 +34,9 @@ class Nodes {
     for (let second = 0; second < seconds; second++) {
       this.ensemble.pass(1000)
       each(second)
-      for (const id of this.ensemble.actors.keys())
+      for (const id of this.ensemble.actors.keys()) {
         this.ensemble.input(id, { type: 'wall', offsetMs: this.#offsetMs(id) })
+      }
       this.ensemble.deliver()
     }
   }
@@ -70,8 +71,9 @@ const assertRight = (nodes: Nodes): void => assertAhead(nodes, 0)
 
 /** Checks that the time of day at each node is this far ahead of the right time. */
 function assertAhead(nodes: Nodes, expectedMs: number): void {
-  for (const wrongMs of nodes.wrongMs)
+  for (const wrongMs of nodes.wrongMs) {
     assert.ok(Math.abs(wrongMs - expectedMs) < 250, `wrong by ${nodes.wrongMs} ms`)
+  }
 }
 
 testRule(
@@ -100,8 +102,8 @@ test('if three clocks are corrected one after the other, the second correction c
   }
 })
 
-for (const wrongMs of [-hourMs, hourMs, 2 ** 45, -rightMs])
-  for (const id of [1, 2, 3])
+for (const wrongMs of [-hourMs, hourMs, 2 ** 45, -rightMs]) {
+  for (const id of [1, 2, 3]) {
     test(`one wrong clock of three has no effect (node ${id}, ${wrongMs} ms ahead)`, () => {
       const nodes = new Nodes({ 1: 0, 2: 0, 3: 0, [id]: wrongMs })
       assertRight(nodes)
@@ -112,6 +114,8 @@ for (const wrongMs of [-hourMs, hourMs, 2 ** 45, -rightMs])
       nodes.pass(1)
       assertRight(nodes)
     })
+  }
+}
 
 test('the clock of a learner has no effect', () => {
   const nodes = new Nodes({ 1: 0, 4: hourMs, 5: hourMs }, { voters: [1] })
@@ -256,7 +260,7 @@ for (const [from, nodeid] of [
   [2, 3],
   [4, 3],
   [4, 4],
-] as const)
+] as const) {
   testRule(
     test,
     `node ${from}, ${from === 4 ? 'a learner' : 'a voter'}, cannot report the clock of node ${nodeid}`,
@@ -268,6 +272,7 @@ for (const [from, nodeid] of [
       for (const id of [1, 2, 3, 4]) assert.is(ensemble.actor(id).state.log.last, last)
     },
   )
+}
 
 test("a replica reports once that its node's clock is wrong, and again only if the clock was right in between", () => {
   const nodes = new Nodes({ 1: 0, 2: 0, 3: -2 * hourMs })

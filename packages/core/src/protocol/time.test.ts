@@ -49,12 +49,13 @@ function assertNear(actual: number, expected: number): void {
 
 test('setting a wall clock forward or back does not change cluster time', () => {
   const ensemble = running()
-  for (const offsetMs of [beginMs + hourMs, beginMs - hourMs])
+  for (const offsetMs of [beginMs + hourMs, beginMs - hourMs]) {
     for (const id of [1, 2, 3]) {
       setWall(ensemble, id, offsetMs)
       passSeconds(ensemble, 10, id)
       for (const each of [1, 2, 3]) assertNear(gainedMs(ensemble, each), 0)
     }
+  }
 })
 
 /** A new group whose nodes 1, 2 and so on have these wall clocks. */
@@ -74,20 +75,23 @@ test('cluster time begins with the wall clocks at bootstrap', () => {
   assert.is(timeAt(groupWithWallClocks(5000, 5000, 5000), 2), 5000)
 })
 
-for (const wrongMs of [0, oldMs, Date.UTC(2036, 0), 2 ** 60])
-  for (const wrongId of [1, 2, 3])
+for (const wrongMs of [0, oldMs, Date.UTC(2036, 0), 2 ** 60]) {
+  for (const wrongId of [1, 2, 3]) {
     test(`a wrong wall clock on node ${wrongId} has no effect at bootstrap (${wrongMs} ms since 1970)`, () => {
       const walls = [rightMs, rightMs, rightMs].with(wrongId - 1, wrongMs)
       const ensemble = groupWithWallClocks(...walls)
       for (const id of [1, 2, 3]) assert.is(timeAt(ensemble, id), rightMs)
     })
+  }
+}
 
 test('cluster time begins with the earlier of two wall clocks', () => {
   for (const walls of [
     [oldMs, rightMs],
     [rightMs, oldMs],
-  ])
+  ]) {
     assert.is(timeAt(groupWithWallClocks(...walls), 1), oldMs)
+  }
 })
 
 test('a coordinator that lost its store does not set cluster time by its wall clock', () => {
@@ -137,8 +141,9 @@ test('a member that ran on alone does not put cluster time forward when it rejoi
   ensemble.view([3])
   ensemble.pass(60_000)
   // The wall clocks of nodes 1 and 2 stood still for this minute.
-  for (const [place, disk] of disks.entries())
+  for (const [place, disk] of disks.entries()) {
     ensemble.start(1 + place, { wallOffsetMs: beginMs - 60_000 }, disk)
+  }
   ensemble.view([1, 2], [3])
   ensemble.pass(5000)
   const behindMs = gainedMs(ensemble, 1)
@@ -157,7 +162,7 @@ for (const { wrong, expected } of [
   // This clock was reset to the distant past.
   { wrong: { 1: -(2 ** 40) }, expected: 0 },
   { wrong: { 1: -hourMs, 2: -hourMs }, expected: -hourMs },
-] as const)
+] as const) {
   test(`after all members were down for ten hours, the median wall clock determines cluster time (errors in ms by node: ${JSON.stringify(wrong)})`, () => {
     const ensemble = running()
     ensemble.pass(1000)
@@ -172,6 +177,7 @@ for (const { wrong, expected } of [
     ensemble.deliver()
     for (const id of [1, 2, 3]) assertNear(gainedMs(ensemble, id), expected)
   })
+}
 
 test('one wrong wall clock has no effect after a restart of all members, even if its node had not adopted an epoch yet', () => {
   const ensemble = running({ chunkBytesMax: 60 })
@@ -188,8 +194,9 @@ test('one wrong wall clock has no effect after a restart of all members, even if
   assert.ok(blank && commit > 0)
   const disks = [1, 2, 3].map((id) => ensemble.crash(id))
   ensemble.pass(10 * hourMs)
-  for (const [place, disk] of disks.entries())
+  for (const [place, disk] of disks.entries()) {
     ensemble.start(place + 1, { wallOffsetMs: place === 2 ? beginMs - hourMs : beginMs }, disk)
+  }
   ensemble.view([1, 2, 3])
   ensemble.deliver()
   for (const id of [1, 2, 3]) assertNear(gainedMs(ensemble, id), 0)
@@ -215,8 +222,9 @@ test('setting all wall clocks forward before a restart of all members does not c
   ensemble.pass(1000)
   for (const id of [1, 2, 3]) setWall(ensemble, id, beginMs + 2 * hourMs)
   const disks = [1, 2, 3].map((id) => ensemble.crash(id))
-  for (const [place, disk] of disks.entries())
+  for (const [place, disk] of disks.entries()) {
     ensemble.start(place + 1, { wallOffsetMs: beginMs + 2 * hourMs }, disk)
+  }
   ensemble.view([1, 2, 3])
   ensemble.deliver()
   assertNear(gainedMs(ensemble, 1), 0)
@@ -254,8 +262,8 @@ function proposeAhead(ensemble: Ensemble, from: number, aheadMs: number): void {
   ensemble.deliver()
 }
 
-for (const from of [2, 4])
-  for (const aheadMs of [400_000, 2 ** 42])
+for (const from of [2, 4]) {
+  for (const aheadMs of [400_000, 2 ** 42]) {
     testRule(
       test,
       `a TICK of ${from === 4 ? 'a learner' : 'a voter'} is dropped if its time is ${aheadMs} ms ahead`,
@@ -273,8 +281,10 @@ for (const from of [2, 4])
         }
       },
     )
+  }
+}
 
-for (const submitter of participants)
+for (const submitter of participants) {
   test(`the first command of node ${submitter} after an idle hour has the correct time`, () => {
     const ensemble = withLearner()
     ensemble.pass(hourMs)
@@ -287,6 +297,7 @@ for (const submitter of participants)
     ensemble.deliver()
     assert.not(ensemble.takeTranscript().some((line) => line.endsWith('probe')))
   })
+}
 
 test('a timer fires on time after an idle hour', () => {
   const ensemble = withLearner()
@@ -298,7 +309,7 @@ test('a timer fires on time after an idle hour', () => {
   assertNear(machineMs(ensemble, 1), ensemble.now + beginMs)
 })
 
-for (const id of participants)
+for (const id of participants) {
   test(`commands of node ${id} have the correct time after its monotonic clock has leapt by a year`, () => {
     const ensemble = withLearner()
     ensemble.pass(hourMs)
@@ -310,6 +321,7 @@ for (const id of participants)
     assertNear(machineMs(ensemble, 1), ensemble.now + beginMs)
     assertNear(timeAt(ensemble, id), ensemble.now + beginMs)
   })
+}
 
 test('PROBEs do not repeat endlessly if a clock has leapt half a millisecond further than R11.9 allows', () => {
   const ensemble = withLearner()
@@ -365,7 +377,7 @@ function pauseAtInstall(ensemble: Ensemble, id: number): () => void {
   }
 }
 
-for (const id of [1, 3])
+for (const id of [1, 3]) {
   test(`node ${id} has the correct time although it reads INSTALL a minute late`, () => {
     const ensemble = running()
     const resume = pauseAtInstall(ensemble, id)
@@ -375,8 +387,9 @@ for (const id of [1, 3])
     assert.ok(ensemble.actor(id).state.active)
     assertNear(jumpMs(ensemble, id, 2), 0)
   })
+}
 
-for (const isCompacted of [false, true])
+for (const isCompacted of [false, true]) {
   test(`a slow joiner has the correct time after a restart of the whole group (joins with ${isCompacted ? 'a snapshot' : 'entries'})`, () => {
     const ensemble = running({ chunkBytesMax: 60, ...(isCompacted && { retainedEntriesMax: 1 }) })
     for (let i = 0; i < 100; i++) {
@@ -401,6 +414,7 @@ for (const isCompacted of [false, true])
     ensemble.deliver()
     assert.ok(jumpMs(ensemble, 3, 1) <= 1)
   })
+}
 
 const dayMs = 24 * hourMs
 
@@ -433,8 +447,9 @@ function restartWith(
   install(ensemble, 1, 2)
   const disks = [ensemble.crash(1), ensemble.crash(2), first]
   ensemble.pass(hourMs)
-  for (const id of ids)
+  for (const id of ids) {
     ensemble.start(id, { wallOffsetMs: beginMs + (id === wrongId ? errorMs : 0) }, disks[id - 1])
+  }
   install(ensemble, ...ids)
   return (ensemble.actor(wrongId).state.installed?.install.timeMs as number) - ensemble.now - beginMs
 }
@@ -451,8 +466,9 @@ testRule(
   'one clock that is ahead has no effect on any restart',
   'restart-trusts-one-clock',
   (protocol) => {
-    for (const ids of majorities)
+    for (const ids of majorities) {
       for (const id of ids) assertNear(restartWith(protocol, ids, id, 30 * dayMs), 0)
+    }
   },
 )
 
@@ -461,11 +477,12 @@ testRule(
   'a clock that is behind loses at most the time since the last entry',
   'epoch-starts-before-log',
   (protocol) => {
-    for (const ids of majorities)
+    for (const ids of majorities) {
       for (const id of ids) {
         const gained = restartWith(protocol, ids, id, -30 * dayMs)
         assert.ok(-hourMs <= gained && gained <= 0, `node ${id} of ${ids}: ${gained} ms`)
       }
+    }
   },
 )
 
@@ -474,7 +491,7 @@ testRule(
   'a restore depends neither on the clock of one host, nor on that of the backup',
   'restore-trusts-old-clock',
   (protocol) => {
-    for (const oldErrorMs of [0, dayMs, -dayMs])
+    for (const oldErrorMs of [0, dayMs, -dayMs]) {
       for (const errorMs of [0, dayMs, -dayMs]) {
         const ensemble = Ensemble.running({ voters: [1, 2, 3], protocol }, 1, 2, 3)
         setWall(ensemble, 1, beginMs + oldErrorMs)
@@ -491,6 +508,7 @@ testRule(
         assert.is(ensemble.words(2), 'word')
         assertNear(gainedMs(ensemble, 2), 0)
       }
+    }
   },
 )
 
@@ -520,9 +538,9 @@ testRule(
   'a lease keeps its length after a clock has drifted for an idle day',
   'skew-ignored',
   (protocol) => {
-    for (const ids of [participants, [1, 2]])
-      for (const driftMs of [-8640, -3000, 8640])
-        for (const drifting of ids)
+    for (const ids of [participants, [1, 2]]) {
+      for (const driftMs of [-8640, -3000, 8640]) {
+        for (const drifting of ids) {
           for (const holder of ids) {
             const ensemble = withLearner(protocol)
             for (const id of participants) if (!ids.includes(id)) ensemble.crash(id)
@@ -531,6 +549,9 @@ testRule(
             drift(ensemble, drifting, driftMs)
             assertNear(jumpMs(ensemble, holder, holder === 1 ? 2 : 1), 0)
           }
+        }
+      }
+    }
   },
 )
 

@@ -36,8 +36,9 @@ type Writable = { -readonly [Field in keyof Guarded]: Guarded[Field] }
 /** Promises a ballot (R5.8). */
 export function promiseBallot(state: State, ballot: Ballot): void {
   const writable: Writable = state
-  if (compareBallots(ballot, state.promised) <= 0)
+  if (compareBallots(ballot, state.promised) <= 0) {
     broken(`ballot ${describeBallot(ballot)} is promised after ${describeBallot(state.promised)}`)
+  }
   writable.promised = ballot
   state.unsaved = true
 }
@@ -46,10 +47,11 @@ export function promiseBallot(state: State, ballot: Ballot): void {
 export function enterGroup(state: State, group: GroupId | null): void {
   const writable: Writable = state
   const { group: own } = state
-  if (own !== null && group !== null && !sameGroup(own, group) && !replaces(group, own))
+  if (own !== null && group !== null && !sameGroup(own, group) && !replaces(group, own)) {
     broken(
       `generation ${describeBallot(group.generation)} does not replace ${describeBallot(own.generation)}`,
     )
+  }
   writable.group = group
   state.metSiblings = []
 }
@@ -58,10 +60,11 @@ export function enterGroup(state: State, group: GroupId | null): void {
 export function enterEpoch(state: State, { ballot, group, voters, participants, base }: Install): void {
   const writable: Writable = state
   const { promised, epoch, commit } = state
-  if (!sameBallot(ballot, promised) || compareBallots(ballot, epoch.ballot) < 0)
+  if (!sameBallot(ballot, promised) || compareBallots(ballot, epoch.ballot) < 0) {
     broken(
       `epoch ${describeBallot(ballot)} is adopted after epoch ${describeBallot(epoch.ballot)}, while ballot ${describeBallot(promised)} is promised`,
     )
+  }
   enterGroup(state, group)
   writable.epoch = { ballot, participants }
   writable.voters = voters

@@ -130,8 +130,9 @@ export class ReplicaAdmin {
     this.#runtime.checkOpen()
     failOnProblem('replica.admin.reportFenced ', nodeidsProblem([nodeid]))
     const agoMs = atMs === undefined ? 0 : this.#runtime.options.clock.wallMs() - atMs
-    if (!(agoMs >= 0))
+    if (!(agoMs >= 0)) {
       failOnProblem('replica.admin.reportFenced ', `needs a time that is not in the future (got ${atMs})`)
+    }
     this.#runtime.reportFenced(nodeid, agoMs)
   }
 

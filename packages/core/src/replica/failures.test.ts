@@ -367,10 +367,11 @@ test('each replica reports errors of a timer and of onMembership, and continues'
     openReplica({ machine, group: 'alarm', transport: network.node(nodeid), voters: [1] })
   const [first, second] = await Promise.all([open(1), open(2)])
   const texts: string[] = []
-  for (const replica of [first, second])
+  for (const replica of [first, second]) {
     replica.on('warning', (warning) => {
       if (warning.notice === 'machine-failed') texts.push(`${warning.name}: ${warning.text}`)
     })
+  }
   await second.submit.failLater('a')
   await waitUntil(() => texts.length === 2, 'both replicas have reported the error')
   for (const text of texts) assert.match(text, /^fail: The timer 'fail' failed at entry \d+: a bug/)

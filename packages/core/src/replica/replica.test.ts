@@ -38,11 +38,12 @@ test(
     const results = await Promise.all(
       replicas.map((replica) => Promise.all(Array.from({ length: 100 }, () => replica.submit.add(1)))),
     )
-    for (const each of results)
+    for (const each of results) {
       assert.equal(
         each,
         [...each].sort((a, b) => a - b),
       )
+    }
     assert.equal(
       results.flat().sort((a, b) => a - b),
       Array.from({ length: 300 }, (_, i) => i + 1),
@@ -319,7 +320,7 @@ const refusals: readonly [what: string, call: Call, message: RegExp][] = [
   ],
 ]
 
-for (const [what, call, message] of refusals)
+for (const [what, call, message] of refusals) {
   test(
     `replica.${what} is refused`,
     onOneNode(async (cluster) => {
@@ -334,6 +335,7 @@ for (const [what, call, message] of refusals)
       assert.is(await replica.submit.add(1), 1)
     }),
   )
+}
 
 test(
   'a closed replica refuses a fencing report',

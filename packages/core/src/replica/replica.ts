@@ -178,8 +178,9 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
    */
   get history(): History<StateOf<M>> {
     const { history } = this.#runtime.options
-    if (history === null)
+    if (history === null) {
       badOption('replica.history: open the replica with the option history, such as { entriesMax: 1000 }')
+    }
     return new History(history, this.#view)
   }
 
@@ -251,8 +252,9 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
   }
 
   read<T>(select: Selector<M, T>, call: CallOptions = {}): Promise<T> {
-    if (typeof select !== 'function')
+    if (typeof select !== 'function') {
       return Promise.reject(notAFunction('replica.read: select', select, '(state) => state'))
+    }
     return this.#runtime.read(() => select(this.#selectState()), call)
   }
 
@@ -284,10 +286,12 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
     listener: (value: T, before: T) => void,
     equal: (a: T, b: T) => boolean = Object.is,
   ): () => void {
-    if (typeof select !== 'function')
+    if (typeof select !== 'function') {
       throw notAFunction('replica.subscribe: select', select, '(state) => state.total')
-    if (typeof listener !== 'function')
+    }
+    if (typeof listener !== 'function') {
       throw notAFunction('replica.subscribe: listener', listener, '(total) => {}')
+    }
     if (typeof equal !== 'function') throw notAFunction('replica.subscribe: equal', equal, 'Object.is')
     return this.#runtime.subscriptions.add(this.#follow(select), listener, equal)
   }
@@ -309,10 +313,12 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
     select: Selector<M, ReadonlyTable<Value> | undefined>,
     listener: (change: TableChange<Value>) => void,
   ): () => void {
-    if (typeof select !== 'function')
+    if (typeof select !== 'function') {
       throw notAFunction('replica.changes: select', select, '(state) => state.jobs')
-    if (typeof listener !== 'function')
+    }
+    if (typeof listener !== 'function') {
       throw notAFunction('replica.changes: listener', listener, '({ key, after }) => {}')
+    }
     return this.#runtime.subscriptions.addTable(this.#follow(select), listener)
   }
 
@@ -399,8 +405,9 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
    */
   whileLeading(lead: (term: Term) => unknown): () => Promise<void> {
     this.#runtime.checkOpen()
-    if (typeof lead !== 'function')
+    if (typeof lead !== 'function') {
       throw notAFunction('replica.whileLeading: lead', lead, '({ signal }) => {}')
+    }
     return this.#runtime.leadership.add(lead, () => this.#view.shows(this.#runtime.version))
   }
 

@@ -380,8 +380,9 @@ export class ReplicaRuntime {
   async #close(): Promise<void> {
     if (this.ended === null && this.worker.isActive) await this.worker.leave()
     const mustHandOver = this.ended === null && this.loop.engine.state.voters.policy === 'votequorum'
-    if (mustHandOver && !(await handOver(this, this.options.clock)))
+    if (mustHandOver && !(await handOver(this, this.options.clock))) {
       this.events.publish('warning', { notice: 'hand-over-failed' })
+    }
     try {
       this.loop.save()
     } catch {
@@ -480,8 +481,9 @@ export class ReplicaRuntime {
     const voting = allVoters(voters)
     const shouldVote = (nodeid: number): boolean =>
       this.options.votersMax === undefined || voting.includes(nodeid)
-    if (before === null && !sameNodes(configured.filter(shouldVote), voting))
+    if (before === null && !sameNodes(configured.filter(shouldVote), voting)) {
       this.events.publish('warning', { notice: 'voters-differ', voters: voting, configured })
+    }
   }
 
   #stop(code: QuorateErrorCode, cause: Error): void {

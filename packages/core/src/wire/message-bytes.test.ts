@@ -85,8 +85,9 @@ function replaced(name: string, place: number, value: unknown): Uint8Array {
 
 test('bytes shorter than a header, or with other magic bytes, are foreign', () => {
   const bytes = encoded('ack')
-  for (let length = 0; length < headerBytes; length++)
+  for (let length = 0; length < headerBytes; length++) {
     assert.is(faultOf(bytes.subarray(0, length)), 'foreign')
+  }
   for (let place = 0; place < 4; place++) {
     assert.is(faultOf(repairChecksum(bytes.with(place, 0))), 'foreign')
   }

@@ -46,8 +46,9 @@ test('unpack returns the fields, and the raw bytes without copying them', () => 
 
 test('truncated fields are refused', () => {
   const bytes = pack([1, 300, 70_000, 2 ** 40, 5n, [true, null, -200], new Array(20).fill(1)])
-  for (let length = 0; length < bytes.length; length++)
+  for (let length = 0; length < bytes.length; length++) {
     assert.is(unpack(bytes.subarray(0, length)), undefined)
+  }
 })
 
 test('arrays nested deeper than 8 levels are refused', () => {

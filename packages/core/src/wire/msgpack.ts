@@ -125,8 +125,9 @@ class FieldReader {
   /** Reads an integer of `count` bytes. If some are missing, `at` lies beyond the end afterwards. */
   #uint(count: number): number {
     let value = 0
-    for (const end = this.at + count; this.at < end; this.at++)
+    for (const end = this.at + count; this.at < end; this.at++) {
       value = value * 256 + (this.#bytes[this.at] ?? 0)
+    }
     return value
   }
 }

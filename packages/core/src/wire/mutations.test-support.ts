@@ -78,8 +78,9 @@ export function inTheNameOf(bytes: Uint8Array, sender: Process): Uint8Array {
 export function changeField(bytes: Uint8Array, choose: Choose): Uint8Array {
   const raw = unpack(bytes, headerBytes)?.raw ?? new Uint8Array(0)
   const entry = unpack(raw)
-  if (Array.isArray(entry?.fields) && choose(2) === 0)
+  if (Array.isArray(entry?.fields) && choose(2) === 0) {
     return withRest(bytes, pack(fieldsOf(bytes), pack(changed(entry.fields, choose), entry.raw)))
+  }
   return withRest(bytes, pack(changed(fieldsOf(bytes), choose), raw))
 }
 

@@ -12,8 +12,9 @@ for (const record of [emptyRecord, numberedRecord(0), numberedRecord(2 ** 40)]) 
 
 test('a record that is truncated or followed by other bytes is refused', () => {
   const bytes = encodeRecord(numberedRecord(1))
-  for (let length = 0; length < bytes.length; length++)
+  for (let length = 0; length < bytes.length; length++) {
     assert.is(decodeRecord(bytes.subarray(0, length)), undefined)
+  }
   assert.is(decodeRecord(Uint8Array.of(...bytes, 0)), undefined)
 })
 

@@ -173,8 +173,9 @@ test('invalid keys and announcements are ignored', async () => {
     { host: 'example.org', port: 1 },
     { host: '::1', port: 0 },
     { host: '::1', port: 65_536 },
-  ])
+  ]) {
     is(decode(endpoint), undefined)
+  }
   is(decode(...endpoints, ...endpoints), undefined)
 })
 
@@ -203,8 +204,9 @@ test('the send queue is bounded in bytes and in messages', () => {
 test('frames may be split anywhere, and one that is too long closes the connection', () => {
   const received: string[] = []
   const { socket } = new Connection(new Socket(), 2, (bytes) => received.push(`${bytes}`))
-  for (const byte of Buffer.from('020000006162ffffffff000000000100000063', 'hex'))
+  for (const byte of Buffer.from('020000006162ffffffff000000000100000063', 'hex')) {
     socket.emit('data', Buffer.of(byte))
+  }
   equal([received, socket.destroyed], [['ab', '', 'c'], false])
   socket.emit('data', Buffer.from('03000000616263', 'hex'))
   equal([received.length, socket.destroyed], [3, true])

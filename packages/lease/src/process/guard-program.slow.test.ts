@@ -47,7 +47,7 @@ for (const [cause, activity] of [
   ['SIGKILL', 'call fork(2)'],
   ['the end of a lease', 'call execve(2)'],
   ['the end of a lease', 'call fork(2)'],
-] as const)
+] as const) {
   test(`${cause} reaches processes that ${activity} during the search`, async () => {
     const started = await Promise.all(Array.from({ length: 12 }, () => startMarked(scripts[activity])))
     const input = started.map(({ mark }) => lines[cause](mark)).join('')
@@ -59,5 +59,6 @@ for (const [cause, activity] of [
       for (const { child } of listRunning()) process.kill(-(child.pid as number), 'SIGKILL')
     }
   })
+}
 
 test.run()

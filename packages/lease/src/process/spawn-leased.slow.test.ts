@@ -43,7 +43,7 @@ const guardsOf = ({ pid }: ChildProcess): number[] =>
     .map(Number)
     .filter((each) => read(`/proc/${each}/cmdline`).startsWith(`quorate-guard of process ${pid}`))
 
-for (const way of ['is paused', 'has a blocked event loop'])
+for (const way of ['is paused', 'has a blocked event loop']) {
   test(`a child ends before its extended lease expires if its parent ${way}`, async () => {
     const { parent, beats } = startParent()
     await waitUntil(() => beats.length > 0)
@@ -57,6 +57,7 @@ for (const way of ['is paused', 'has a blocked event loop'])
     await once(parent, 'close')
     ok((beats.at(-1) as bigint) < BigInt(endNs), `${beats.at(-1)} < ${endNs}`)
   })
+}
 
 test('a child ends at once if its parent is killed', async () => {
   const { parent } = startParent()
@@ -65,7 +66,7 @@ test('a child ends at once if its parent is killed', async () => {
   await waitUntil(() => hasEnded(pid))
 })
 
-for (const signal of ['SIGKILL', 'SIGSTOP'] as const)
+for (const signal of ['SIGKILL', 'SIGSTOP'] as const) {
   test(`a guard that receives ${signal} is replaced`, async () => {
     const { parent } = startParent()
     const { pid } = await extend(parent, hourMs)
@@ -80,6 +81,7 @@ for (const signal of ['SIGKILL', 'SIGSTOP'] as const)
     await waitUntil(() => hasEnded(pid))
     ok(hasEnded(first))
   })
+}
 
 /**
  * Starts a guard, and sends `lines` to it, as a parent does. guard-program.ts describes the lines. Resolves when the

@@ -82,13 +82,15 @@ export function spawnLeased(command: string, args: readonly string[], options: L
 function begin(command: string, lease: Lease, killAfterMs = Infinity): Leased {
   if (!(killAfterMs >= 0)) throw new RangeError(`killAfterMs must be at least 0 (got ${killAfterMs})`)
   lease.signal.throwIfAborted()
-  if (lease.expiresAtNs() - leadNs <= process.hrtime.bigint())
+  if (lease.expiresAtNs() - leadNs <= process.hrtime.bigint()) {
     throw new LeasedProcessError('lease-expired', `The lease expires too soon to start ${command}`)
-  if (!guard.start())
+  }
+  if (!guard.start()) {
     throw new LeasedProcessError(
       'no-guard',
       `Cannot start the guard, which kills ${command} if this process hangs. The guard needs Linux and perl`,
     )
+  }
   const leased = new Leased(lease, killAfterMs)
   // The guard needs the lease before the child starts. If this process is paused before it can send the child's process
   // id, the guard finds the child by its mark.

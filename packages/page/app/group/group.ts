@@ -69,8 +69,9 @@ export function followGroup(): void {
     if (!snapshot.isLive || report === undefined) return
     if (isFirst) identify()
     const before = status.peek()
-    if (before !== null && before.node !== report.node)
+    if (before !== null && before.node !== report.node) {
       notice.value = `The page now uses node ${report.node}.`
+    }
     status.value = report
     nodes.use(`${url}`)
     nodes.know(otherUrls(report))
@@ -105,9 +106,11 @@ function identify(): void {
 }
 
 function rejected(error: ServiceError): void {
-  if (error.code === 'unauthorized')
+  if (error.code === 'unauthorized') {
     tokenWanted.value = nodes.token.peek() === null ? 'The nodes require an access token.' : error.message
-  else notice.value = error.message
+  } else {
+    notice.value = error.message
+  }
 }
 
 export function enterToken(token: string): void {
@@ -199,8 +202,9 @@ export function useLoaded<Input, T>(
   const { isPending } = last.current
   // A new revision waits until the previous request has its response. Otherwise, frequent changes would abort each
   // request.
-  if (last.current.key !== key || (!isPending && last.current.revision !== revision))
+  if (last.current.key !== key || (!isPending && last.current.revision !== revision)) {
     last.current = { key, revision, isPending: true }
+  }
   const request = last.current
   useEffect(() => {
     if (input === null) return undefined

@@ -37,8 +37,9 @@ async function stage(responses: { a: Responder[]; b: Responder[] }) {
     const left = responses[name]
     const server = createStandIn(({ url, headers }, response) => {
       if (url === '/websocket') return void response.writeHead(404).end()
-      if ('quorate-client' in headers)
+      if ('quorate-client' in headers) {
         keys.push(`${headers['quorate-client']} ${headers['quorate-sequence']}`)
+      }
       asked.push(`${name}${url}`)
       const respond = left.length > 1 ? left.shift() : left[0]
       respond?.(response)

@@ -65,8 +65,9 @@ export function openEditor(host: HTMLElement, label: string, onInput: (text: str
       EditorView.lineWrapping,
       EditorView.contentAttributes.of({ 'aria-label': label }),
       EditorView.updateListener.of(({ docChanged, transactions, state }) => {
-        if (docChanged && !transactions.some((each) => each.annotation(external)))
+        if (docChanged && !transactions.some((each) => each.annotation(external))) {
           onInput(state.doc.toString())
+        }
       }),
       options.of([]),
     ],

@@ -66,17 +66,19 @@ test('each kind of event has a link', () => {
     warning: [{}, 'overview/1'],
   }
   equal(findAll(sources, /kind: '([\w-]+)',\s*level|(?<!\w\.)\binfo\('([\w-]+)',/g), Object.keys(samples))
-  for (const [kind, [facts, paths]] of Object.entries(samples))
+  for (const [kind, [facts, paths]] of Object.entries(samples)) {
     equal(toPaths(findEventSubjects({ kind, facts }, 1)), paths)
+  }
   equal(toPaths(findEventSubjects({ kind: 'own', facts: { lock: 'a' } }, 1)), 'locks/a')
 })
 
 test('the nodes still use each hint that the page rewords', () => {
-  for (const [shell] of shellHints)
+  for (const [shell] of shellHints) {
     ok(
       sources.some((text) => shell.test(text)),
       shell.source,
     )
+  }
 })
 
 test.run()

@@ -60,8 +60,9 @@ test('requests without a valid token are refused, except for health, metrics and
     equal([response.statusCode, response.json().error.code], [401, 'unauthorized'])
     equal([response.headers['www-authenticate'], response.headers['quorate-node']], ['Bearer', '1'])
   }
-  for (const path of ['/healthz', '/readyz', '/metrics', '/openapi.json', '/admin/openapi.json'])
+  for (const path of ['/healthz', '/readyz', '/metrics', '/openapi.json', '/admin/openapi.json']) {
     is(await statusOf(context, {}, path), 200, path)
+  }
 })
 
 test('a route accepts tokens with its role or a higher one, and refuses all others', async (context) => {
@@ -73,12 +74,13 @@ test('a route accepts tokens with its role or a higher one, and refuses all othe
     '/queries/admin/logState': [403, 403, 200],
     '/broken': [403, 403, 500],
   }
-  for (const [url, expected] of Object.entries(rights))
+  for (const [url, expected] of Object.entries(rights)) {
     equal(
       await Promise.all(['reader', 'client', 'operator'].map((name) => statusOf(context, by(name), url))),
       expected,
       url,
     )
+  }
 })
 
 test('an insecure node refuses requests of foreign web pages, unless they have a token', async () => {
@@ -298,8 +300,9 @@ test('padding in the URL does not hide from the audit what an operator changes',
 test('a reader cannot fill the log with refused requests', async () => {
   await using group = await openCounters({ insecure: false, log })
   await group.createToken('noisy', { role: 'reader', token: tokenOf('noisy') })
-  for (let count = 0; count < 3 * rejectionsMax; count++)
+  for (let count = 0; count < 3 * rejectionsMax; count++) {
     await group.node(1).app.inject({ ...drain, headers: by('noisy') })
+  }
   is(logged.filter((line) => JSON.parse(line).audit?.identity === 'noisy').length, rejectionsMax + 1)
 })
 

@@ -146,8 +146,9 @@ export class Admission {
       const isDeliberate = presented.kind === 'token'
       return note(socket, this.#watched({ identity, credential: presented.sha256, isDeliberate, checkAgain }))
     }
-    if (insecure && !mayBeUser && (isCurrent || !mayHaveMissed(node, token)))
+    if (insecure && !mayBeUser && (isCurrent || !mayHaveMissed(node, token))) {
       return note(socket, { identity: anybody, isDeliberate: false, ...lasting })
+    }
     if (presented !== null) throw deny(node, presented, isCurrent)
     throw unauthorized('This request needs an access token. In HTTP, send it as Authorization: Bearer TOKEN')
   }
@@ -172,10 +173,11 @@ export class Admission {
   #authenticateDue(): void {
     const { scheduler, log } = this.#options
     // This stage comes first, so that a user's own backlog cannot delay a ban.
-    for (const group of takeDue([...this.#open.values()].flatMap(({ login }) => login ?? [])))
+    for (const group of takeDue([...this.#open.values()].flatMap(({ login }) => login ?? []))) {
       scheduler.run(nameAdmitted(group[0].identity, undefined), 'send', () => {
         authenticateAgain(group).catch((bug) => log.error(bug))
       })
+    }
   }
 
   #endInvalid(): void {
@@ -253,8 +255,9 @@ async function catchUp(node: AdmissionHost): Promise<boolean> {
 /** @param isCurrent whether this replica has just caught up */
 function deny({ identities }: AdmissionHost, { kind, sha256 }: Presented, isCurrent: boolean): RequestError {
   const { expiresAtMs = null } = identities.find(kind, sha256) ?? {}
-  if (expiresAtMs !== null)
+  if (expiresAtMs !== null) {
     return unauthorized(`The ${kind} expired at ${new Date(expiresAtMs).toISOString()}`)
+  }
   if (isCurrent) return unauthorized(`The ${kind} is unknown, or was revoked`)
   // With the status 401, a client would give up, although another node may know the credential.
   const message = `This node does not know the ${kind}, and has no majority to ask. Ask another node`

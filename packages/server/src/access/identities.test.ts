@@ -29,8 +29,9 @@ test('a late copy of its creation does not bring a revoked token back', async ()
   await identities.addToken('ann', 'second', { role: 'client' })
   await identities.addToken('ann', 'third', { role: 'client' })
   await identities.revoke('ann', identities.list()[0]?.credentials[0]?.id)
-  for (const token of ['first', 'second'])
+  for (const token of ['first', 'second']) {
     await assert.rejects(identities.addToken('ann', token, { role: 'client' }), { code: 'credential-in-use' })
+  }
   assert.equal(identities.findName('third'), 'ann')
 })
 

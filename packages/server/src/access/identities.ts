@@ -85,14 +85,16 @@ export class Identities {
     if (records !== this.#indexed) {
       this.#indexed = records
       for (const holders of Object.values(this.#holders)) holders.clear()
-      for (const [name, { role, prefixes, credentials }] of this.#records())
-        for (const { kind, sha256, expiresAtMs } of credentials)
+      for (const [name, { role, prefixes, credentials }] of this.#records()) {
+        for (const { kind, sha256, expiresAtMs } of credentials) {
           this.#holders[kind].set(sha256, {
             name: name.startsWith(delegationPrefix) ? 'operator' : name,
             role,
             prefixes,
             expiresAtMs,
           })
+        }
+      }
     }
     return this.#holders[kind].get(sha256) ?? (kind === 'token' ? this.#local.get(sha256) : undefined)
   }
@@ -133,12 +135,14 @@ export class Identities {
     const isSame = ({ sha256 }: Credential): boolean => sha256 === credential.sha256
     const record = await this.#update(name, (old) => {
       const { name: holder = name } = this.find(credential.kind, credential.sha256) ?? {}
-      if (holder !== name)
+      if (holder !== name) {
         throw new RequestError(409, 'credential-in-use', 'Another identity has this token. Create a new one')
+      }
       const valid = old?.credentials.filter((each) => !hasExpired(each)) ?? []
       const { role, prefixes } = permissions ?? old ?? rejectUnknown(name, 'Give it a role to create it')
-      if (valid.length > 0 && (role !== old?.role || !isDeepStrictEqual(prefixes, old.prefixes)))
+      if (valid.length > 0 && (role !== old?.role || !isDeepStrictEqual(prefixes, old.prefixes))) {
         throw otherPermissions(name)
+      }
       if (valid.some(isSame)) return old as IdentityRecord
       if (valid.length >= credentialsMax) throw tooManyCredentials(name)
       const added = { ...credential, createdAtMs: Date.now(), createdBy: by }
@@ -205,8 +209,9 @@ export class Identities {
     call: OnceOptions = { deadlineMs: this.#deadlineMs() },
   ): Promise<IdentityInfo> {
     checkSignalOption(call)
-    for (const [sha256, holder] of this.#local)
+    for (const [sha256, holder] of this.#local) {
       if (holder.name === name && id === undefined) this.#local.delete(sha256)
+    }
     const isRevoked = (credential: Credential): boolean => id === undefined || shortId(credential) === id
     let revoked!: IdentityRecord
     await this.#update(
@@ -214,8 +219,9 @@ export class Identities {
       (found) => {
         const old = found ?? rejectUnknown(name, 'Check the list of identities')
         revoked = { ...old, credentials: old.credentials.filter(isRevoked) }
-        if (revoked.credentials.length === 0)
+        if (revoked.credentials.length === 0) {
           throw new RequestError(404, 'not-found', `'${name}' has no credential with the id '${id}'`)
+        }
         const credentials = old.credentials.filter((each) => !isRevoked(each))
         return credentials.length === 0 ? undefined : { ...old, credentials }
       },
@@ -225,8 +231,9 @@ export class Identities {
   }
 
   *#stored(): Iterable<[name: string, record: StoredRecord]> {
-    for (const [key, record] of this.#replica.metadata.records)
+    for (const [key, record] of this.#replica.metadata.records) {
       if (key.startsWith(keyPrefix)) yield [key.slice(keyPrefix.length), record as StoredRecord]
+    }
   }
 
   *#records(): Iterable<[name: string, record: IdentityRecord]> {
@@ -235,9 +242,11 @@ export class Identities {
 
   /** Deletes one record that has only expired tombstones. Each new credential does this, so they cannot pile up. */
   async #dropOldRecord(): Promise<void> {
-    for (const [name, record] of this.#stored())
-      if (record.credentials === undefined && listTombstones(record).length === 0)
+    for (const [name, record] of this.#stored()) {
+      if (record.credentials === undefined && listTombstones(record).length === 0) {
         return void (await this.#update(name, (old) => old))
+      }
+    }
   }
 
   /** @throws {RequestError} `credential-in-use`: `change` has added a credential that was revoked */
@@ -263,8 +272,9 @@ export class Identities {
 function addTombstones(before: StoredRecord, after: IdentityRecord | undefined): StoredRecord | undefined {
   const kept = new Set(after?.credentials.map(shortId))
   const tombstones = listTombstones(before)
-  if (tombstones.some(({ id }) => kept.has(id)))
+  if (tombstones.some(({ id }) => kept.has(id))) {
     throw new RequestError(409, 'credential-in-use', 'This token was revoked. Create a new one')
+  }
   for (const credential of before.credentials ?? []) {
     const id = shortId(credential)
     // Even an expired one needs it, because a late copy would count its TTL anew.

@@ -29,9 +29,11 @@ export class UserLogin {
 
   /** Takes a later result of `authenticate`. */
   update(found: UserIdentity | null): void {
-    if (found === null || !isDeepStrictEqual(callerOf(found), callerOf(this.identity)))
+    if (found === null || !isDeepStrictEqual(callerOf(found), callerOf(this.identity))) {
       this.#isOutdated = true
-    else this.#expiresAtMs = found.user.expiresAtMs
+    } else {
+      this.#expiresAtMs = found.user.expiresAtMs
+    }
   }
 }
 

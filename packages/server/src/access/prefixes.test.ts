@@ -86,8 +86,9 @@ test('a name in the path must have a prefix, even if it comes in the query', asy
 })
 
 test('a route without a rule refuses an identity with prefixes', async ({ ask }) => {
-  for (const each of ['/forgotten', '/commands/clear', '/queries/count', '/events'])
+  for (const each of ['/forgotten', '/commands/clear', '/queries/count', '/events']) {
     is(await ask(each), 403, each)
+  }
 })
 
 test('derived routes check all names of the parsed input', async ({ ask }) => {
@@ -101,8 +102,9 @@ test('derived routes check all names of the parsed input', async ({ ask }) => {
 
 test('an input without a name admits no identity with prefixes', async ({ ask }) => {
   is(await ask('/queries/some', ['app/a']), 200)
-  for (const input of [undefined, null, '', [], [null]])
+  for (const input of [undefined, null, '', [], [null]]) {
     is(await ask('/queries/some', input), 403, JSON.stringify(input))
+  }
 })
 
 test('a rule for an unknown parameter is refused at the start', async () => {

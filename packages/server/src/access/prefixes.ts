@@ -67,10 +67,11 @@ export class Scope {
     table: { range(range: TableRange): Iterable<Entry> },
     { prefix = '', cursor: after }: { readonly prefix?: string; readonly cursor?: string | undefined } = {},
   ): Generator<Entry, void> {
-    for (const own of this.has(prefix) ? [prefix] : this.prefixes.filter((each) => each.startsWith(prefix)))
+    for (const own of this.has(prefix) ? [prefix] : this.prefixes.filter((each) => each.startsWith(prefix))) {
       for (const entry of table.range({ from: after !== undefined && after >= own ? `${after}\0` : own })) {
         if (!entry[0].startsWith(own)) break
         yield entry
       }
+    }
   }
 }

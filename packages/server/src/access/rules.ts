@@ -32,11 +32,12 @@ const includedRoles: Readonly<Record<Role, readonly Role[]>> = {
  */
 export function checkRule(identity: Identity, { role, prefixes = 'unrestricted' }: Rule): void {
   if (role === null) return
-  if (!includedRoles[identity.role].includes(role))
+  if (!includedRoles[identity.role].includes(role)) {
     throw new RequestError(
       403,
       'forbidden',
       `This request needs the role ${role}, but the token has the role ${identity.role}`,
     )
+  }
   if (prefixes === 'unrestricted') checkUnrestricted(identity, 'This request')
 }

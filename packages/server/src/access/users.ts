@@ -65,10 +65,11 @@ export async function askService(source: UserSource, token: string): Promise<Use
   try {
     const found = await authenticate(token)
     const { data: user, error } = result.safeParse(found)
-    if (error !== undefined)
+    if (error !== undefined) {
       throw new TypeError(
         `authenticate must return a user or null (got ${inspect(found)}): ${z.prettifyError(error)}`,
       )
+    }
     // The names of the group's identities cannot contain a colon, so no user shares their keys or limits.
     return (
       user && {

@@ -308,10 +308,12 @@ interface Files {
 }
 
 function openFiles({ advertise, tlsCert: cert, tlsKey: key }: Options): Files {
-  if (advertise !== undefined && !(/^https?:\/\//i.test(advertise) && URL.canParse(advertise)))
+  if (advertise !== undefined && !(/^https?:\/\//i.test(advertise) && URL.canParse(advertise))) {
     throw new UsageError(`--advertise must be a URL such as https://node1.example:8090 (got '${advertise}').`)
-  if ((cert === undefined) !== (key === undefined))
+  }
+  if ((cert === undefined) !== (key === undefined)) {
     throw new UsageError('--tls-cert and --tls-key must be given together.')
+  }
   return {
     tls: cert === undefined || key === undefined ? null : new Tls({ cert, key }),
   }
@@ -336,9 +338,10 @@ function reload({ tls }: Files, log: Logger): void {
 export function interruption(afterMs: number = 0): AbortSignal {
   const controller = new AbortController()
   const fromMs = performance.now() + afterMs
-  for (const name of ['SIGTERM', 'SIGINT'] as const)
+  for (const name of ['SIGTERM', 'SIGINT'] as const) {
     process.on(name, () => {
       if (performance.now() >= fromMs) controller.abort()
     })
+  }
   return controller.signal
 }

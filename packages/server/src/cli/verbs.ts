@@ -109,8 +109,9 @@ function printEach(
 ): Promise<void> {
   return shell.withNodes(command, async (nodes) => {
     try {
-      for await (const result of results(new ServiceCalls(nodes, undefined, { codec: plainJson })))
+      for await (const result of results(new ServiceCalls(nodes, undefined, { codec: plainJson }))) {
         if (result !== undefined) await shell.out(JSON.stringify(result))
+      }
     } catch (error) {
       if (!(error instanceof ServiceRejection)) throw error
       const { code, message } = error

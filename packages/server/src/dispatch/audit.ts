@@ -105,10 +105,11 @@ export class Audit {
     const name = isUser(request.identity) ? 'user:*' : request.identity.name
     const count = this.#rejections.add(name, 1)
     if (count <= rejectionsMax) this.#writeStatus(request, status)
-    if (count === rejectionsMax + 1 && this.#log !== null)
+    if (count === rejectionsMax + 1 && this.#log !== null) {
       writeAudit(this.#log, name, 'has further rejected requests, which are omitted for up to a minute', {
         omitted: 'rejections',
       })
+    }
   }
 
   #writeStatus(request: AuditedRequest, status: number): number {

@@ -62,7 +62,7 @@ async function open(showsBugs: boolean) {
   return Object.assign(await DevGroup.open(service, { log, limits: patientLimits, showsBugs }), { errors })
 }
 
-for (const showsBugs of [false, true])
+for (const showsBugs of [false, true]) {
   test(`each bug has its code, and its details reach ${showsBugs ? 'the developer' : 'only the log'}`, async () => {
     await using group = await open(showsBugs)
     await using client = connect<typeof service>(group.url(1), { responseTimeoutMs: 60_000 })
@@ -73,14 +73,16 @@ for (const showsBugs of [false, true])
       calls.map(([, code]) => `${code} unapplied`),
     )
     const told = errors.map(({ message, details }) => `${message} ${details['stack']}`)
-    for (const place of [0, 3, 7])
-      (showsBugs ? match : not.match)(told[place] as string, /: secret .*secretBug/s)
+    for (const place of [0, 3, 7]) {
+      ;(showsBugs ? match : not.match)(told[place] as string, /: secret .*secretBug/s)
+    }
     if (!showsBugs) not.match(told.join(), 'secret')
     is(group.errors.length, calls.length)
     is(group.errors.filter((line) => line.includes('secretBug')).length, 3)
     const response = await group.node(1).app.inject({ method: 'POST', url: '/commands/crash' })
     is(response.json().error.outcome, 'unapplied')
   })
+}
 
 test('a client that hangs up causes no error in the log', async () => {
   const group = await open(false)
@@ -98,8 +100,8 @@ test('a client that hangs up causes no error in the log', async () => {
     handshake + calls.toString('latin1'),
     'GET /openapi.json HTTP/1.1\r\nhost: localhost\r\n\r\n',
   ]
-  for (const request of requests)
-    for (const hangUp of ['destroy', 'resetAndDestroy', 'end'] as const)
+  for (const request of requests) {
+    for (const hangUp of ['destroy', 'resetAndDestroy', 'end'] as const) {
       for (const waitsForData of request.endsWith('"a') ? [false] : [false, true]) {
         const socket = connectTcp(Number(new URL(group.url(1)).port), '127.0.0.1')
         await once(socket, 'connect')
@@ -109,6 +111,8 @@ test('a client that hangs up causes no error in the log', async () => {
         await replica.submit.set('a')
         socket.destroy()
       }
+    }
+  }
   await group.close()
   equal(group.errors, [])
 })

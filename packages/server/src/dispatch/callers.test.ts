@@ -97,7 +97,7 @@ test('a user reaches no route outside of the definition, through any adapter', a
   const paths = app.swagger().paths as Record<string, Record<string, { security?: unknown[] }>>
   using socket = await RawSocket.open(group.url(1))
   const admitted: string[] = []
-  for (const [path, operations] of Object.entries(paths))
+  for (const [path, operations] of Object.entries(paths)) {
     for (const [verb, { security }] of Object.entries(operations)) {
       if (security?.length === 0 || path.startsWith('/watches/')) continue
       const [method, url] = [verb.toUpperCase() as 'GET', path.replace(/\{.*?\}/g, '1')]
@@ -105,6 +105,7 @@ test('a user reaches no route outside of the definition, through any adapter', a
       const [status] = await socket.call(url, { token: 'jwt-ann' })
       if (alone.statusCode !== 401 || ![401, 404].includes(status)) admitted.push(path)
     }
+  }
   ok(Object.keys(paths).length > 30)
   equal([...new Set(admitted)].sort(), [
     '/commands/reset',

@@ -170,8 +170,9 @@ function checkNames(identity: Identity, { names }: AnyOperation, input: unknown)
   const byKind = names(input)
   // Code often takes an empty filter for no filter.
   if (Object.values(byKind).flat().length === 0) checkUnrestricted(identity, 'A request without any name')
-  for (const [kind, found] of Object.entries(byKind))
+  for (const [kind, found] of Object.entries(byKind)) {
     for (const each of [found].flat()) new Scope(identity, kind).check(each ?? '')
+  }
 }
 
 /** A command stops waiting while the group would still accept it (C1.7). */

@@ -128,7 +128,7 @@ for (const adapter of ['http', 'webSocket'] as const) {
   const ask = (token: string, input: object) =>
     adapters[adapter]({ url, path: '/queries/fast', token, input })
 
-  for (const call of longCalls)
+  for (const call of longCalls) {
     test(`${adapter}: users who pad ${call.path} take limited memory, and leave room for others`, async () => {
       const beforeMb = measureHeapMb()
       let rejected = 0
@@ -147,6 +147,7 @@ for (const adapter of ['http', 'webSocket'] as const) {
       endCalls()
       await waitUntil(async () => (await ask('ann', padded)) === 'done')
     })
+  }
 
   test(`${adapter}: a long read stops when its client leaves, even if it is the second of its call`, async () => {
     Object.assign(scan, { steps: 0, end: '' })
@@ -161,7 +162,7 @@ for (const adapter of ['http', 'webSocket'] as const) {
 for (const [title, nameOf] of [
   ['users', (count: number) => `user${count}`],
   ['one identity', () => 'reader'],
-] as const)
+] as const) {
   test(`the slow calls of ${title} on many WebSockets leave an operator room for concurrent calls`, async () => {
     const path = '/queries/slowRead'
     const input = { padding: 'x'.repeat(60_000) }
@@ -171,12 +172,14 @@ for (const [title, nameOf] of [
     for (let count = 0; count < 10; count++) void socket.begin(path, { token: 'operator', body: '{}' })
     await waitUntil(() => gates.length === 90)
   })
+}
 
 test('all users together add only a few rejections to the audit, and hide no others', async () => {
   const countLines = (): number => stage.audit.filter(({ status }) => status === 403).length
   const call = { url, path: '/commands/reset' }
-  for (const send of Object.values(adapters))
+  for (const send of Object.values(adapters)) {
     for (let count = 0; count < 15; count++) is(await send({ ...call, token: `user${count}` }), 'forbidden')
+  }
   await adapters.webSocket({ ...call, token: 'client' })
   is(countLines(), rejectionsMax + 1)
 })

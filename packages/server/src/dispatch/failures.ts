@@ -74,13 +74,15 @@ export class Failures {
     if (error instanceof RequestError) return { ...error, message: error.message }
     if (error instanceof Rejection) return this.#describeRejection(error, facts)
     // Code that has failed in an unforeseen way may have changed anything.
-    if (!(error instanceof QuorateError) || error.code === 'BadOption')
+    if (!(error instanceof QuorateError) || error.code === 'BadOption') {
       return { ...this.#reportBug(new ServiceBug(500, 'internal', 'Internal error', error)), isInDoubt: true }
+    }
     const { code, message, outcome, cause = error } = error
-    if (code === 'CommandFailed')
+    if (code === 'CommandFailed') {
       return this.#reportBug(
         new ServiceBug(500, 'reducer-failed', 'The reducer has failed, and changed nothing', cause),
       )
+    }
     const failure = clientFailures[code]
     if (failure !== undefined) return { ...failure, message }
     if (outcome === 'unknown') return { status: 503, code: httpCode(code), message, isInDoubt: true }

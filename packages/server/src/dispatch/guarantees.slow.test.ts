@@ -72,8 +72,9 @@ for (const [title, [first, next]] of Object.entries(deployments)) {
           ['user-2', 'unauthorized'],
           ['reader', 'forbidden'],
           ['tenant', 'forbidden'],
-        ])
+        ]) {
           is(await call(pay, { account, amount: 1 }, { token }), code)
+        }
         is(await call(balance, { account }, { token: 'tenant' }), 'forbidden')
         is(await call(`/commands/bank/claim${form}`, undefined, { token: 'tenant' }), 'forbidden')
         equal(await call(pay, { account, amount: 1 }, { token: 'user-1' }), { cents: 100 })
@@ -130,8 +131,9 @@ for (const [title, [first, next]] of Object.entries(deployments)) {
     test(`${adapter}: a second command is not submitted, and the failure does not deny the first`, async () => {
       const account = randomUUID()
       const payments = [1, 2].map((amount) => ({ account, amount }))
-      for (const nodeid of [1, 2])
+      for (const nodeid of [1, 2]) {
         is(await call('/commands/bank/payEach', payments, { nodeid, key: account }), 'second-command unknown')
+      }
       equal(await call('/queries/bank/balance', { account }), { cents: 100 })
     })
   }
@@ -158,7 +160,7 @@ for (const [title, [first, next]] of Object.entries(deployments)) {
   })
 
   for (const form of ['', 'Long'] as const) {
-    for (const [adapter, open] of Object.entries(openers))
+    for (const [adapter, open] of Object.entries(openers)) {
       test(`${adapter} accounts${form}: a watch checks the role, filters its rows, and resumes at another node`, async () => {
         await using client = connectTo(3)
         const watch = (nodeid: number, token: string, headers = {}) =>
@@ -173,6 +175,7 @@ for (const [title, [first, next]] of Object.entries(deployments)) {
         )
         equal(resumed.match(/\{"key.*/g), [JSON.stringify({ key: account, after: { cents: 300 } })])
       })
+    }
 
     test(`claim${form}: blocking claims get one task each, and a retry gets the same one`, async () => {
       await using client = connectTo(1)
@@ -223,8 +226,9 @@ for (const [title, [first, next]] of Object.entries(deployments)) {
     )) {
       const isOwn = /\/bank\b|admin\/time$/.test(path)
       const call = { url, path, token: 'user-1', input: 7 }
-      for (const send of Object.values(adapters))
+      for (const send of Object.values(adapters)) {
         is(await send(call), isOwn ? 'bad-request' : 'unauthorized', path)
+      }
     }
   })
 

@@ -224,8 +224,9 @@ export async function deploy(first: Service, next?: Service) {
     insecure: false,
     callMemoryBytesMax: 2 ** 27,
   })
-  for (const role of ['reader', 'client', 'operator'] as const)
+  for (const role of ['reader', 'client', 'operator'] as const) {
     await group.createToken(role, { role, token: role })
+  }
   await group.createToken('tenant', { role: 'client', token: 'tenant', prefixes: { accounts: ['own/'] } })
   const upgrade = async (nodeid: number): Promise<void> => {
     await group.crash(nodeid)

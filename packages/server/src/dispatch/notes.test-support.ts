@@ -42,8 +42,9 @@ const machine = defineMachine({
       ctx.emit({ put: key })
     },
     remove({ notes }, key, ctx) {
-      if (!notes.delete(key))
+      if (!notes.delete(key)) {
         throw ctx.rejection('not-found', `There is no note '${key}'`, { at: new Date(7) })
+      }
     },
     count: (state) => ++state.count,
     echo: (_, input) => input,

@@ -85,8 +85,9 @@ const queries = {
     result: pageOf(letter),
     run: ({ prefix, suffix, cursor, limit }, call) =>
       call.page({ limit }, function* ({ letters }) {
-        for (const [key, found] of call.scope('keys').list(letters, { prefix, cursor }))
+        for (const [key, found] of call.scope('keys').list(letters, { prefix, cursor })) {
           yield [key, key.endsWith(suffix) ? found : undefined]
+        }
       }),
   }),
   half: define.query({
@@ -318,8 +319,9 @@ test('deferred functions run when open throws, and the client gets the error', a
 
 test('deferred functions run when the quota rejects the stream', async ({ group }) => {
   const responses: Response[] = []
-  for (let i = 0; i <= streamsPerClientMax; i++)
+  for (let i = 0; i <= streamsPerClientMax; i++) {
     responses.push(await post(`${group.url(2)}/watches/mail/probe`, 'quota'))
+  }
   const closed = count(seen.closed, 'quota')
   for (const { body } of responses) await body?.cancel()
   equal([responses.map(({ status }) => status), closed], [[...Array(streamsPerClientMax).fill(200), 429], 1])

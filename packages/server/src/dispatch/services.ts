@@ -80,8 +80,9 @@ export function listTargets<Owner extends Mount>(service: Owner): Target<Owner>[
 /** Returns the instance whose version the group runs, or else the oldest one. @throws {QuorateError} `NoQuorum` */
 export function findRunning({ instances }: OpenService, whole: Pick<Replica, 'version'>): Instance {
   if (instances.length === 1) return instances[0] as Instance
-  if (whole.version === 0)
+  if (whole.version === 0) {
     throw new QuorateError('NoQuorum', 'This node does not know yet which version its group runs')
+  }
   return instances.findLast(({ node }) => !node.isOutdated) as Instance
 }
 
@@ -91,7 +92,8 @@ export function findOperation({ service, path, key }: Target, { version, node }:
   if (operation !== undefined) return operation
   const lacks = `The group runs version ${node.replica.version} of the service, which has no ${path}`
   const later = service.versions.slice(0, service.versions.indexOf(version))
-  if (!later.some(({ operations }) => operations.has(key)))
+  if (!later.some(({ operations }) => operations.has(key))) {
     throw new RequestError(404, 'no-such-route', lacks)
+  }
   throw new RequestError(503, 'version-too-old', `${lacks}. Upgrade all nodes first`)
 }

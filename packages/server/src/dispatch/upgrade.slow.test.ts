@@ -102,8 +102,9 @@ test('the routes that every service has work meanwhile', async ({ group }) => {
     (path) => /^.queries.admin.(?!rows)(.*)/.exec(path)?.[1] ?? [],
   )
   ok(queries.length > 10)
-  for (const name of queries)
+  for (const name of queries) {
     is(await status(group, 2, `/queries/admin/${name}`, 'POST', inputs[name]), 200, name)
+  }
   for (const path of [
     '/healthz',
     '/readyz',
@@ -111,13 +112,15 @@ test('the routes that every service has work meanwhile', async ({ group }) => {
     '/backup',
     '/watches/admin/status',
     '/watches/admin/log',
-  ])
+  ]) {
     is(await status(group, 2, path, 'GET'), 200, path)
+  }
 })
 
 test('without the previous service, the node sends its callers to others', async ({ group }) => {
-  for (const path of ['/commands/double', '/queries/sum', '/queries/sum?stale=true'])
+  for (const path of ['/commands/double', '/queries/sum', '/queries/sum?stale=true']) {
     is(await status(group, 2, path), 503, path)
+  }
 })
 
 test('with it, the node answers as the old service, and a key survives the switch', async ({ group }) => {

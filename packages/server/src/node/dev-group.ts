@@ -30,8 +30,9 @@ const nodeids: readonly number[] = [1, 2, 3]
 
 function checkRuns({ version, previous }: Machine, needed: number): void {
   if (version <= needed) return
-  if (previous === undefined)
+  if (previous === undefined) {
     throw new Error(`The group runs version ${needed}. Give version ${version} of the machine its 'previous'`)
+  }
   checkRuns(previous, needed)
 }
 

@@ -264,8 +264,9 @@ async function open<M extends Machine>(
     status.settings = settings.listChangedOfNode()
     return findDifferentSettings(nodes())
   }, {})
-  if (listed !== null)
+  if (listed !== null) {
     keep(new Autopilot({ replica, nodes, settings: settings.addForServer('voters.', voterSettings), log }))
+  }
   if (map !== undefined) {
     const configured = keep(await liveConfig({ map, ...quorum }))
     const listIds = (): number[] => listNodes().map(({ nodeid }) => nodeid)

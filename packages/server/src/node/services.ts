@@ -70,11 +70,13 @@ export class Services {
 
   #closeOutdated(): void {
     for (const { instances } of this.all) while (instances.at(-1)?.node.isOutdated) instances.pop()
-    for (const node of this.#nodes)
-      if (node.isOutdated && this.#nodes.delete(node))
+    for (const node of this.#nodes) {
+      if (node.isOutdated && this.#nodes.delete(node)) {
         node
           .close()
           .catch((error) => node.log.error(error, 'The previous version of a service has failed to close'))
+      }
+    }
   }
 }
 

@@ -100,8 +100,9 @@ export class Backpressure {
       while (first.call.isOpen && !this.#hasRoom(first.call, first.bytes)) {
         await sleep(pollMs)
         // The memory for calls no longer counts a call whose client has left.
-        for (const each of queue)
+        for (const each of queue) {
           if (!each.call.isOpen && each !== first && queue.delete(each)) void each.finish()
+        }
       }
       await first.finish()
       queue.delete(first)

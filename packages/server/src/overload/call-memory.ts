@@ -103,11 +103,12 @@ export class CallMemory {
     const used =
       (this.#reservedByClient.get(client) ?? 0) + (kind === 'identities' ? 0 : this.#reservedByKind[kind])
     const isOverShare = kind === 'strangers' && this.#reservedByKind[kind] >= strangersShare * this.bytesMax
-    if (isOverShare || used >= reservableShare * this.bytesMax - this.#reservedBytes)
+    if (isOverShare || used >= reservableShare * this.bytesMax - this.#reservedBytes) {
       throw new QuorateError(
         'Overloaded',
         'This node has no memory left for further streams, waits and large inputs of this client. Try again, or ask another node',
       )
+    }
     this.#addReserved(client, bytes)
     this.#makeRoom()
     return () => this.#addReserved(client, -bytes)
@@ -162,8 +163,9 @@ export class CallMemory {
   /** Returns about the bytes that strangers keep beyond their share. They lose these first, so nobody must wait for them. */
   countBorrowed(): number {
     let sum = 0
-    for (const [{ client }, held] of this.#held)
+    for (const [{ client }, held] of this.#held) {
       if (findKind(client) === 'strangers') sum += this.#measure(held)
+    }
     return Math.max(0, sum - strangersShare * this.bytesMax)
   }
 

@@ -243,8 +243,9 @@ export class CommandWindow {
     this.#periodEndMs = nowMs + periodMs
     this.#slots.endPeriod(isLongAgo)
     for (const [name, { flows, waiters }] of this.#clients) {
-      for (const [command, { slots }] of flows)
+      for (const [command, { slots }] of flows) {
         if (slots.endPeriod(isLongAgo) === 0 && waiters.size === 0) flows.delete(command)
+      }
       if (flows.size === 0) this.#clients.delete(name)
     }
   }

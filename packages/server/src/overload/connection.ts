@@ -176,7 +176,8 @@ export class Connection implements Holder {
 
   #account(): void {
     const { destroyed, readableLength } = this.#socket
-    if (!destroyed && !this.#isReleased)
+    if (!destroyed && !this.#isReleased) {
       this.#memory.set(this, readableLength + this.#partialBytes + this.#unreadBytes, this.#response)
+    }
   }
 }

@@ -12,11 +12,12 @@ test.after.each(() => mock.restoreAll())
 async function play(costMs: number, tasks: readonly (readonly [string, Stage?])[]): Promise<string[]> {
   const scheduler = new FairScheduler()
   const done: string[] = []
-  for (const [name, stage = 'begin'] of tasks)
+  for (const [name, stage = 'begin'] of tasks) {
     scheduler.run(name.charAt(0), stage, () => {
       done.push(name)
       nowMs += costMs
     })
+  }
   const groups = [done.splice(0).join(' ')]
   while (groups.at(-1) !== '') groups.push(await turn().then(() => done.splice(0).join(' ')))
   return groups.slice(0, -1)

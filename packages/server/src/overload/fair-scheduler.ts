@@ -34,8 +34,9 @@ export const clientName = (requester: Requester): string =>
 
 /** @throws {RequestError} `cancelled`: the client has disconnected, or its credential was revoked */
 export function stopIfLeft(requester: Requester): void {
-  if (typeof requester !== 'string' && !requester.isOpen)
+  if (typeof requester !== 'string' && !requester.isOpen) {
     throw new RequestError(499, 'cancelled', 'The client has disconnected')
+  }
 }
 
 export class FairScheduler {
@@ -78,8 +79,9 @@ export class FairScheduler {
   /** Like `run`, for a task that returns or throws something. The code that awaits it counts as a part of the task. */
   call<T>(client: Requester, stage: Stage, task: () => T): T | Promise<T> {
     // A name alone may stand for many calls.
-    if (typeof client !== 'string' && client === this.#active && this.hasTime())
+    if (typeof client !== 'string' && client === this.#active && this.hasTime()) {
       return this.runFor(client, task)
+    }
     if (this.isFree() && this.#active === null) {
       this.#active = client
       void Promise.resolve().then(drainMicrotasks).then(this.#serveAll)

@@ -41,16 +41,19 @@ export function limitErrors(log: Log): Log {
     (level: 'warn' | 'error') =>
     (first: unknown, ...rest: [message?: string]): void => {
       const count = counts.add(level, 1)
-      if (count === errorsMax + 1)
+      if (count === errorsMax + 1) {
         log[level](`Further ${level} lines of requests are omitted for up to a minute`)
+      }
       if (count > errorsMax) return
       // An error may quote a whole request.
-      if (first instanceof Error)
+      if (first instanceof Error) {
         log[level](
           { err: { stack: cut(inspect(first)) } },
           cut(rest[0] ?? (first.message || reasonOf(first))),
         )
-      else log[level](first, ...rest)
+      } else {
+        log[level](first, ...rest)
+      }
     }
   return Object.assign(Object.create(log), { warn: limit('warn'), error: limit('error') })
 }

@@ -16,13 +16,14 @@ test('users and the identities of the group have separate totals', () => {
   )
   const giveBacks: (() => void)[] = []
   const fill = (prefix: string): number => {
-    for (let count = 0; count < 1000; count++)
+    for (let count = 0; count < 1000; count++) {
       try {
         giveBacks.push(quota.take(`${prefix}${count}`))
       } catch (error) {
         is((error as RequestError).code, 'too-many-streams')
         return count
       }
+    }
     return Number.POSITIVE_INFINITY
   }
   equal([fill('user:'), fill('token')], [20, 100])
@@ -36,7 +37,7 @@ for (const [many, one] of [
   ['address 10.0.0.', 'identity root'],
   ['address 10.0.0.', 'identity user:ann'],
   ['identity token', 'address 10.0.0.1'],
-] as const)
+] as const) {
   test(`'${one}' does not wait for the turn of each '${many}…'`, async () => {
     const scheduler = new FairScheduler()
     const order: string[] = []
@@ -48,6 +49,7 @@ for (const [many, one] of [
     await Promise.all([...[...'0123456789'].map((name) => many + name), one].map(useTurn))
     ok(order.indexOf(one) <= 2, `${order}`)
   })
+}
 
 test('users who fill the memory for calls lose their own connections, although an operator has the longest request', () => {
   const memory = new CallMemory(800_000)

@@ -44,8 +44,9 @@ export class PacedSocket extends Duplex implements Holder {
   override _writev(chunks: readonly { readonly chunk: Buffer }[], done: () => void): void {
     this.#socket.cork()
     // An error closes the socket.
-    for (const each of chunks)
+    for (const each of chunks) {
       this.#socket.write(each.chunk, each === chunks.at(-1) ? () => done() : undefined)
+    }
     this.#socket.uncork()
   }
 

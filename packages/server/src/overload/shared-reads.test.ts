@@ -7,11 +7,12 @@ function fill() {
   const started: { resolve(): void; reject(error: Error): void }[] = []
   const reads = new SharedReads(() => new Promise((resolve, reject) => started.push({ resolve, reject })))
   const ends: string[] = []
-  for (let count = 0; count < 20; count++)
+  for (let count = 0; count < 20; count++) {
     reads.read().then(
       () => ends.push('ok'),
       ({ message }) => ends.push(message),
     )
+  }
   return { started, reads, ends }
 }
 

@@ -59,15 +59,17 @@ export function combineServices<Parts extends ServiceParts>({
   build,
   ...naming
 }: ServiceCombination<Parts>): CombinedService<Parts> {
-  if (previous !== undefined && previous?.mounts === undefined)
+  if (previous !== undefined && previous?.mounts === undefined) {
     fail('previous must be a result of combineServices')
+  }
   const machines: Record<string, Machine> = {}
   const mounts = Object.entries(parts ?? {}).map(([name, part]): Mount => {
     const { machine, namespace = name } =
       part?.versions?.[0] ?? fail(`the part '${name}' must be a result of defineService`)
     if (!isNamespace(name)) fail(`the name of a part must ${namespaceRule} (got '${name}')`)
-    if (namespace !== name)
+    if (namespace !== name) {
       fail(`name the part '${name}' after its namespace '${namespace}', which its clients use`)
+    }
     if (machine !== undefined) machines[name] = machine
     return { namespace, part: machine === undefined ? null : name, versions: part.versions }
   })

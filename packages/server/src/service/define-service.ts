@@ -263,30 +263,39 @@ const options: readonly string[] = [
 
 function expandDefinition(definition: Partial<ServiceDefinition>): ServiceVersion {
   const { machine, namespace, events, userEvents, perform = {}, concurrency = {} } = definition
-  for (const name of Object.keys(definition))
+  for (const name of Object.keys(definition)) {
     if (!options.includes(name)) rejectDefinition(`there is no option '${name}'. Use ${options.join(', ')}`)
-  for (const name of ['authenticate', 'userEvents', 'setup', 'routes'] as const)
-    if (!['function', 'undefined'].includes(typeof definition[name]))
+  }
+  for (const name of ['authenticate', 'userEvents', 'setup', 'routes'] as const) {
+    if (!['function', 'undefined'].includes(typeof definition[name])) {
       rejectDefinition(`${name} must be a function (got ${inspect(definition[name])})`)
-  for (const name of Object.keys(concurrency))
+    }
+  }
+  for (const name of Object.keys(concurrency)) {
     if (!Object.hasOwn(perform, name)) rejectDefinition(`concurrency.${name} names no handler in perform`)
-  if (namespace !== undefined && !isNamespace(namespace))
+  }
+  if (namespace !== undefined && !isNamespace(namespace)) {
     rejectDefinition(`namespace must ${namespaceRule} (got ${inspect(namespace)})`)
-  if (userEvents !== undefined && events !== 'reader' && events !== 'client')
+  }
+  if (userEvents !== undefined && events !== 'reader' && events !== 'client') {
     rejectDefinition(`userEvents needs events: 'reader' or 'client' (got ${inspect(events)})`)
+  }
   const operations = new Map<string, AnyOperation>()
-  for (const kind of ['commands', 'queries', 'watches'] as const)
+  for (const kind of ['commands', 'queries', 'watches'] as const) {
     for (const [name, entry] of Object.entries(definition[kind] ?? {})) {
       // The name is part of a URL, and a property of the client.
-      if (!/^[\w-]+$/.test(name) || name === 'then' || name === 'toJSON')
+      if (!/^[\w-]+$/.test(name) || name === 'then' || name === 'toJSON') {
         rejectDefinition(
           `${kind} cannot have the name '${name}'. Use letters, digits, - and _, but not 'then' or 'toJSON'`,
         )
+      }
       // The shell calls commands and queries by their names alone.
-      if (kind === 'queries' && operations.has(`commands/${name}`))
+      if (kind === 'queries' && operations.has(`commands/${name}`)) {
         rejectDefinition(`queries.${name} has the name of one of the commands. Rename one`)
+      }
       operations.set(`${kind}/${name}`, expandEntry(machine, kind, name, entry))
     }
+  }
   if (events !== undefined) operations.set('events', expandEvents(events, userEvents))
   return { ...definition, operations }
 }
@@ -295,20 +304,24 @@ function checkPrevious(
   { machine, namespace, routes, events, userEvents }: ServiceDefinition,
   previous: ServiceVersion | undefined,
 ): void {
-  if (previous?.machine === undefined || previous.machine !== machine.previous)
+  if (previous?.machine === undefined || previous.machine !== machine.previous) {
     rejectDefinition(
       `previous must be the service of the machine that is the 'previous' of version ${machine.version}`,
     )
-  if (previous.routes !== undefined && routes === undefined)
+  }
+  if (previous.routes !== undefined && routes === undefined) {
     rejectDefinition(
       'previous has routes, which no version inherits. Give this one its own, or an empty function',
     )
-  if (previous.userEvents !== undefined && userEvents === undefined && events === previous.events)
+  }
+  if (previous.userEvents !== undefined && userEvents === undefined && events === previous.events) {
     rejectDefinition('previous has userEvents, which no version inherits. Give this one its own')
-  if (previous.namespace !== namespace)
+  }
+  if (previous.namespace !== namespace) {
     rejectDefinition(
       `namespace must stay ${inspect(previous.namespace)}, as in previous (got ${inspect(namespace)})`,
     )
+  }
 }
 
 /** The namespace of the built-in service. */

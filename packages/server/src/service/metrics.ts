@@ -9,7 +9,7 @@ export type Gauges = Readonly<Record<string, readonly [help: string, read: () =>
  * service expects. A metric that reads the state then has no value.
  */
 export function addGauges(registry: Registry, prefix: string, gauges: Gauges): void {
-  for (const [name, [help, read]] of Object.entries(gauges))
+  for (const [name, [help, read]] of Object.entries(gauges)) {
     new Gauge({
       name: `${prefix}${name}`,
       help,
@@ -23,4 +23,5 @@ export function addGauges(registry: Registry, prefix: string, gauges: Gauges): v
         }
       },
     })
+  }
 }

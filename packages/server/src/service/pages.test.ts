@@ -30,8 +30,9 @@ test('each cursor of a table continues its list', () => {
       all.map(([, key]) => key),
       [...list()].map(([key]) => key),
     )
-    for (const [place, [cursor]] of all.entries())
+    for (const [place, [cursor]] of all.entries()) {
       equal(after(list(), cursor), all.slice(place + 1), `${list}`)
+    }
   }
 })
 
@@ -39,18 +40,20 @@ test('no cursor leads out of a list', () => {
   const cursors = ['bigint:0:-1', 'boolean:0:false', 'number:0:-9', 'number:0:9', 'string:0:z']
   for (const list of lists) {
     const own = new Map(list())
-    for (const cursor of cursors)
+    for (const cursor of cursors) {
       equal(
         after(list(), cursor).filter(([, key]) => !own.has(key)),
         [],
       )
+    }
   }
   equal(after(table.prefix('b'), ''), after(table.prefix('b')))
-  for (const cursor of ['', 'number:0:x', 'bigint:0:1.5', 'object:0:'])
+  for (const cursor of ['', 'number:0:x', 'bigint:0:1.5', 'object:0:']) {
     throws(
       () => after(table.where('even', true), cursor),
       ({ code }: { code: string }) => code === 'InvalidInput',
     )
+  }
 })
 
 test('a list that would repeat or cut its pages fails', () => {

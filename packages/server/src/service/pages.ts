@@ -50,12 +50,14 @@ export function* listAfter<Row, Item>(
   show: (row: Row, key: string) => Item | undefined,
 ): Iterable<PageEntry<Item>> {
   const rows = seekEntries(list instanceof Table ? list.range() : list, cursor)
-  if (rows !== null) for (const [next, row, key] of rows) yield [next, show(row as Row, key)]
-  else
+  if (rows !== null) {
+    for (const [next, row, key] of rows) yield [next, show(row as Row, key)]
+  } else {
     for (const entry of list) {
       if (entry?.[1] !== undefined && entry[0] === cursor) throw new TypeError(ignoredCursor)
       yield entry && [entry[0], entry[1] === undefined ? undefined : show(entry[1], entry[0])]
     }
+  }
 }
 
 const ignoredCursor =
@@ -78,8 +80,9 @@ export async function fillPage<Item>(
     if (cursor !== null && performance.now() > endMs) return { items, cursor }
     if (item !== undefined) {
       length += JSON.stringify(plainJson.encode(item)).length
-      if (items.length === limit || (length > pageLengthMax && items.length > 0))
+      if (items.length === limit || (length > pageLengthMax && items.length > 0)) {
         return { items, cursor: cursorOfItem }
+      }
       items.push(item)
       cursorOfItem = next
     }

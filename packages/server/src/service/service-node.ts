@@ -338,8 +338,9 @@ export class ServiceNode<M extends Machine = Machine> {
    */
   async trackConfig<Schema extends z.ZodObject>(schema: Schema): Promise<LiveConfig<z.output<Schema>>> {
     const twice = Object.keys(schema.shape).find((name) => this.#machine?.settings?.fields.has(name))
-    if (twice !== undefined)
+    if (twice !== undefined) {
       throw new TypeError(`The setting '${this.#prefix}${twice}' is declared twice. Rename one of them`)
+    }
     return this.#host.settings.addForNode(this.#prefix, schema, this)
   }
 }

@@ -56,10 +56,11 @@ export function query<
   select: (state: State, input: OutputOf<Input>, caller: Caller) => Value,
   rule: QueryRule<OutputOf<Input>, Result, Kinds> = {},
 ): Query<State, Input, Value, NoInfer<Result>, NoInfer<Kinds>> {
-  if (!isSchema(input) || typeof select !== 'function' || typeof rule !== 'object')
+  if (!isSchema(input) || typeof select !== 'function' || typeof rule !== 'object') {
     throw new TypeError(
       'query needs a Standard Schema, a function and perhaps options, as in query(z.string(), (state, name) => …, { role })',
     )
+  }
   return Object.assign(select.bind(undefined), { input, rule })
 }
 
@@ -94,12 +95,13 @@ export const expandEvents = (
   result: null,
   open(_, { identity, caller }) {
     if (!isUser(identity)) return { includesEvent: () => true }
-    if (userEvents === undefined)
+    if (userEvents === undefined) {
       throw new RequestError(
         403,
         'forbidden',
         'Users may follow events only if the service selects them with userEvents',
       )
+    }
     return {
       includesEvent: (event) => checkSynchronous('userEvents', userEvents(event as never, caller)) === true,
     }
@@ -110,8 +112,9 @@ function expandCommand(machine: Machine | undefined, name: string, entry: unknow
   const rule = (
     typeof entry === 'object' && entry !== null ? entry : { role: entry }
   ) as Partial<RunOperation>
-  if ('run' in rule || 'input' in rule)
+  if ('run' in rule || 'input' in rule) {
     rejectDefinition(`commands.${name} has its own input or code, so define it with operationsOf()`)
+  }
   const input =
     machine?.inputs.get(name) ??
     rejectDefinition(
@@ -131,11 +134,13 @@ function expandCommand(machine: Machine | undefined, name: string, entry: unknow
 }
 
 function expandSelect(kind: 'queries' | 'watches', name: string, select: unknown): AnyOperation {
-  if (typeof select !== 'function')
+  if (typeof select !== 'function') {
     rejectDefinition(`${kind}.${name} must be a function of the state (got ${inspect(select)})`)
+  }
   const { input = null, rule } = select as { readonly input?: Schema; readonly rule?: object }
-  if (input === null && select.length === 2)
+  if (input === null && select.length === 2) {
     rejectDefinition(`${kind}.${name} takes an input, so it needs a schema: query(schema, function)`)
+  }
   const bind = (parsed: unknown, caller: Caller) => (state: unknown) =>
     checkSynchronous(name, select(state, parsed, caller))
   const summary =
@@ -177,30 +182,38 @@ const knownOptions: Readonly<Record<Kind, readonly (keyof RunOperation | keyof W
 
 function checkOperation(machine: Machine | undefined, path: string, operation: AnyOperation): AnyOperation {
   const { kind, role, names = 'scoped', input, retry } = operation
-  for (const option of Object.keys(operation))
-    if (!knownOptions[kind].includes(option as never))
+  for (const option of Object.keys(operation)) {
+    if (!knownOptions[kind].includes(option as never)) {
       rejectDefinition(`${path} has the unknown option '${option}'`)
+    }
+  }
   if (role !== null || machine !== undefined) checkRoleName(`${path}.role`, role)
-  if (names !== 'scoped' && typeof names !== 'function')
+  if (names !== 'scoped' && typeof names !== 'function') {
     rejectDefinition(`${path}.names must be a function of the input, or 'scoped' (got ${inspect(names)})`)
-  for (const field of ['input', 'result'] as const)
-    if (operation[field] !== null && !isSchema(operation[field]))
+  }
+  for (const field of ['input', 'result'] as const) {
+    if (operation[field] !== null && !isSchema(operation[field])) {
       rejectDefinition(`${path}.${field} must be a Standard Schema. If there is none, use z.void()`)
+    }
+  }
   // `call.submit` trusts the operation's schema. An inherited operation would bypass the new schema of its command.
   const isSchemaOf = (some: Machine | undefined): boolean =>
     [...(some?.inputs.values() ?? [])].some((each) => each === input)
-  if (kind === 'commands' && isSchemaOf(machine?.previous) && !isSchemaOf(machine))
+  if (kind === 'commands' && isSchemaOf(machine?.previous) && !isSchemaOf(machine)) {
     rejectDefinition(
       `${path}.input is a schema that this version of the machine has replaced. Use the new one`,
     )
+  }
   const code = kind === 'watches' ? 'open' : 'run'
-  if (typeof Reflect.get(operation, code) !== 'function')
+  if (typeof Reflect.get(operation, code) !== 'function') {
     rejectDefinition(`${path}.${code} must be a function`)
+  }
   const isCode = typeof retry?.on === 'string' && machine?.rejections?.includes(retry.on) !== false
-  if (retry !== undefined && !(isCode && typeof retry.when === 'function'))
+  if (retry !== undefined && !(isCode && typeof retry.when === 'function')) {
     rejectDefinition(
       `${path}.retry needs a rejection of the machine as 'on', and a function of the state as 'when'`,
     )
+  }
   return {
     ...operation,
     input: input === null || isVoid(input) ? null : input,

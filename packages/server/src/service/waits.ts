@@ -139,10 +139,11 @@ export class Waits<State = unknown> {
     }
     for (const waiter of woken) waiter.index = follows ? seen.index : -1
     // The caller may be in the middle of another call's work.
-    if (woken.length > 0)
+    if (woken.length > 0) {
       queueMicrotask(() => {
         for (const { wake } of woken) wake()
       })
+    }
   }
 
   #hasEventsAfter(index: number): boolean {

@@ -116,17 +116,19 @@ test('a mistake that the compiler has not seen is reported with its place', () =
     ['queries.size.role', { queries: { size: { ...limit, role: undefined } } }],
     ['namespace', { namespace: 'admin' }],
     ['operations', { operations: { limit } }],
-  ] as const)
+  ] as const) {
     throws(
       () => defineService({ machine, ...options } as never),
       ({ message }: Error) => message.includes(place),
     )
+  }
   for (const parts of [
     { admin: service },
     { pools: machine },
     { a: defineService({ machine, namespace: 'b' }) },
-  ])
+  ]) {
     throws(() => combineServices({ name: 'all', version: 1, parts: parts as never }), /^combineServices/)
+  }
 })
 
 test.run()

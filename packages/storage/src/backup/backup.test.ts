@@ -145,8 +145,9 @@ test('any changed bit is detected', async () => {
 test('a truncated backup is refused, wherever it ends', async () => {
   const good = readFileSync(file('whole-small'))
   await refused(good.subarray(0, 0), 'Malformed', /it is empty/)
-  for (let length = 1; length < good.length; length++)
+  for (let length = 1; length < good.length; length++) {
     await refused(good.subarray(0, length), 'Malformed', /ends too early, like a copy that was interrupted/)
+  }
 })
 
 test('bytes after the end are detected', async () => {

@@ -55,11 +55,12 @@ export async function openBackup(file: string, work: LongWork = {}): Promise<Bac
     }
   } catch (error) {
     await handle.close()
-    if (error instanceof Damage)
+    if (error instanceof Damage) {
       throw new QuorateError(
         'Malformed',
         `The backup ${describeSource(file)} cannot be used: ${error.message}`,
       )
+    }
     // Only errors of the operating system name a system call.
     throw types.isNativeError(error) && 'syscall' in error ? unreadable(file, error) : error
   }
@@ -115,16 +116,18 @@ async function checkPrefix(handle: FileHandle, size: number): Promise<void> {
   const found = await new FileCursor(handle, 0, size).take(Math.min(size, prefix.length))
   const beginning = found.subarray(0, magic.length)
   if (size === 0) throw new Damage('it is empty')
-  if (!beginning.equals(magic.subarray(0, beginning.length)))
+  if (!beginning.equals(magic.subarray(0, beginning.length))) {
     throw new Damage('it is not a backup of a replica', chooseAnother)
+  }
   if (found.length < prefix.length) throw new Damage(tooShort)
   const written = found.readUInt32BE(magic.length)
   if (written === 0) throw new Damage('the number of its format is missing')
-  if (written > format)
+  if (written > format) {
     throw new QuorateError(
       'VersionTooNew',
       `The backup has format ${written}, and this build reads formats up to ${format}. Use a newer quorate`,
     )
+  }
 }
 
 /** Checks the digest, and returns it in hexadecimal. */
@@ -152,8 +155,9 @@ async function checkDigest(
 /** Reports why the file does not end as a backup does: it was truncated or changed, or something follows its end. */
 async function rejectEnd(handle: FileHandle, size: number): Promise<never> {
   const cursor = new FileCursor(handle, prefix.length, size)
-  for (let head = await cursor.head(); head.kind !== kinds.end; head = await cursor.head())
+  for (let head = await cursor.head(); head.kind !== kinds.end; head = await cursor.head()) {
     cursor.skip(head.bytes)
+  }
   cursor.skip(digestBytes)
   throw new Damage(cursor.position < size ? 'other data follows its end' : changed)
 }
@@ -172,8 +176,9 @@ async function readStored(handle: FileHandle, size: number): Promise<Stored> {
   let { chain } = start
   for (; head.kind === kinds.entry; head = await cursor.head()) {
     const payload = plain(await cursor.take(head.bytes))
-    if (decodeBody(payload) === undefined)
+    if (decodeBody(payload) === undefined) {
       throw new Damage(`entry ${start.index + entries.length + 1} cannot be decoded`)
+    }
     chain = chainAfter(chain, payload)
     entries.push(new StoredEntry(payload, chain))
   }
@@ -191,19 +196,22 @@ async function bodyOf(cursor: FileCursor, kind: number): Promise<Buffer> {
 
 function checkPositions(stored: Stored, { index, chain }: Position): void {
   const end = endOf(stored)
-  if (end.index !== index || end.chain !== chain)
+  if (end.index !== index || end.chain !== chain) {
     throw new Damage(`its entries up to index ${end.index} do not match its header`)
+  }
   const { snapshot, start, entries } = stored
   if (snapshot === null) return
   const at = snapshot.index === start.index ? start : entries[snapshot.index - start.index - 1]
-  if (at?.chain !== snapshot.chain)
+  if (at?.chain !== snapshot.chain) {
     throw new Damage(`its snapshot at index ${snapshot.index} does not match its entries`)
+  }
 }
 
 async function* chunksOf(handle: FileHandle, from: number, end: number): AsyncGenerator<Uint8Array> {
   const cursor = new FileCursor(handle, from, end)
-  for (let head = await cursor.head(); head.kind === kinds.chunk; head = await cursor.head())
+  for (let head = await cursor.head(); head.kind === kinds.chunk; head = await cursor.head()) {
     yield plain(await cursor.take(head.bytes))
+  }
 }
 
 const plain = ({ buffer, byteOffset, length }: Buffer): Uint8Array =>
@@ -233,8 +241,9 @@ class FileCursor {
    */
   async take(bytes: number): Promise<Buffer> {
     const left = this.#end - this.position
-    if (this.#window.length < bytes && bytes <= left)
+    if (this.#window.length < bytes && bytes <= left) {
       this.#window = await bytesAt(this.#handle, this.position, Math.min(Math.max(bytes, windowBytes), left))
+    }
     if (this.#window.length < bytes) throw new Damage(tooShort)
     const taken = this.#window.subarray(0, bytes)
     this.skip(bytes)

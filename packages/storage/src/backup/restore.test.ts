@@ -60,8 +60,9 @@ async function continues(suffix: string, options: GroupOptions, all: readonly st
     if (voters.length > 2 && options.policy !== 'votequorum') await replicas.pop()?.close()
     await note(replicas, 'c', 5)
     const expected = [...all, ...words('b', 5), ...words('c', 5)]
-    for (const replica of replicas)
+    for (const replica of replicas) {
       equal((await replica.read(applied)).filter(isOfCommand), expected.filter(isOfCommand))
+    }
   })
 }
 
@@ -96,8 +97,9 @@ test('the sessions of the old group have ended', async () => {
   // The snapshot still has the sessions of the old group. The entries of the new group end them.
   equal(haveSessions(before), [true, true, true])
   const { start, entries } = after.stored
-  for (const { body } of entries.slice(replicated.index - start.index))
+  for (const { body } of entries.slice(replicated.index - start.index)) {
     replicated.apply(replicated.index + 1, body, 0 as Incarnation)
+  }
   equal(haveSessions(before), [false, false, false])
   equal(new Set(haveSessions(after)), new Set([true]))
   await Promise.all([before.close(), after.close()])

@@ -102,8 +102,9 @@ async function moveUp(unfinished: string, path: string): Promise<void> {
   } catch (error) {
     // XFS reports `EEXIST`, and most other file systems `ENOTEMPTY`. If another restore has finished first, our `lock`
     // folder may have replaced the one from that restore. Do not move `lock` back: a replica may already use it.
-    if (['EEXIST', 'ENOTEMPTY'].includes(`${(error as NodeJS.ErrnoException).code}`))
+    if (['EEXIST', 'ENOTEMPTY'].includes(`${(error as NodeJS.ErrnoException).code}`)) {
       fail(`${path} is not empty`)
+    }
     mkdirSync(unfinished, { recursive: true })
     for (const name of moved) renameSync(join(path, name), join(unfinished, name))
     throw error

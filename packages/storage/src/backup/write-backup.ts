@@ -206,6 +206,7 @@ async function nameFile(unfinished: string, file: string): Promise<void> {
 }
 
 function checkAbsent(file: string): void {
-  if (existsSync(file))
+  if (existsSync(file)) {
     throw new QuorateError('BadOption', `${file} exists and would be overwritten. Choose another name`)
+  }
 }

@@ -52,8 +52,9 @@ function compare<State, Input, Output>({
     const history = random.oneIn(4) ? real : spoil(random, real)
     const expected = isLinearizableByBruteForce(history, model)
     assert.is(checkLinearizable(history, model).verdict, expected ? 'ok' : 'violation', `seed ${seed}`)
-    if (history === real)
+    if (history === real) {
       assert.ok(expected, `seed ${seed}: the history of a real object must be linearizable`)
+    }
     counts[expected ? 'good' : 'bad']++
   }
   return counts

@@ -59,8 +59,9 @@ export function checkLinearizable<State, Input, Output>(
     const verdict = search.run(budget)
     const { steps } = budget
     const name = nameOfPart(key)
-    if (verdict === 'violation')
+    if (verdict === 'violation') {
       return { verdict, key, explanation: explainViolation(name, operations, search.longest, model), steps }
+    }
     if (verdict === 'ok' || tooLarge !== undefined) continue
     const explanation =
       `${name}: its ${operations.length} operations could not be decided within ${steps} steps. Raise stepsMax, ` +

@@ -25,8 +25,9 @@ export function violationInOrder<State, Input, Output>(
   for (const operation of order) {
     const key = model.key?.(operation.input)
     const { state, tail, latest } = parts.get(key) ?? { state: model.initial, tail: [], latest: operation }
-    if (latestEffectAt(operation) < latest.invokedAt)
+    if (latestEffectAt(operation) < latest.invokedAt) {
       return explainTimes(nameOfPart(key), latest, operation, model)
+    }
     const next = model.step(state, operation.input, operation.output)
     if (!next.ok) return explainOrder(nameOfPart(key), { tail, state }, operation, model)
     parts.set(key, {

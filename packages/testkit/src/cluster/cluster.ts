@@ -82,8 +82,9 @@ export class CorosyncCluster {
     const reason = clusterUnavailable()
     if (reason !== null) throw new Error(`No cluster can be started here: ${reason}`)
     const { nodes } = options
-    if (!Number.isInteger(nodes) || nodes < 1 || nodes > nodesMax)
+    if (!Number.isInteger(nodes) || nodes < 1 || nodes > nodesMax) {
       throw new RangeError(`A cluster has 1 to ${nodesMax} nodes, not ${nodes}.`)
+    }
     const ids = Array.from({ length: nodes }, (_, place) => place + 1)
     const network = await Network.create(ids)
     try {
@@ -99,8 +100,9 @@ export class CorosyncCluster {
   /** @throws {RangeError} there is no node with this id */
   node(id: number): ClusterNode {
     const node = this.nodes[id - 1]
-    if (node === undefined)
+    if (node === undefined) {
       throw new RangeError(`There is no node ${id}; nodeids are 1 to ${this.nodes.length}.`)
+    }
     return node
   }
 

@@ -169,11 +169,13 @@ function appendSection(above: Level, name: string, selector?: string): Level {
   const path = `${above.prefix}${name}`
   const namedBy = repeated[`${above.names}${name}.`]
   const section: ConfSection = { type: 'section', name, entries: [] }
-  if (selector !== undefined && typeof namedBy === 'object')
+  if (selector !== undefined && typeof namedBy === 'object') {
     section.entries.push({ type: 'key', key: namedBy.key, value: selector })
+  }
   const next = `${sectionsNamed(above.entries, name).length}`
-  if (selector !== undefined && namedBy === 'position' && selector !== next)
+  if (selector !== undefined && namedBy === 'position' && selector !== next) {
     throw new RangeError(`${path}.${selector} cannot be added. The next free position is ${path}.${next}.`)
+  }
   above.entries.push(section)
   return levelOf(section, above)
 }
@@ -195,8 +197,9 @@ export function parseCorosyncConf(text: string): CorosyncConf {
     const line = index + 1
     const found = readLine(raw.replace(/\r$/, ''), line)
     if (found === '}') {
-      if (open.pop() === undefined)
+      if (open.pop() === undefined) {
         throw new CorosyncConfError(line, 'No section is open here. Remove this "}".')
+      }
     } else if (found !== undefined) {
       lines.set(found, line)
       const inside = open.at(-1)?.entries ?? entries
@@ -219,8 +222,9 @@ function readLine(raw: string, line: number): ConfEntry | '}' | undefined {
   const fail = (problem: string): never => {
     throw new CorosyncConfError(line, problem)
   }
-  if (Buffer.byteLength(raw) > lineBytesMax)
+  if (Buffer.byteLength(raw) > lineBytesMax) {
     fail(`The line is longer than the ${lineBytesMax} bytes that corosync reads.`)
+  }
   const content = trim(raw)
   if (content === '') return undefined
   if (content.startsWith('#')) return { type: 'comment', text: trim(content.slice(1)) }
@@ -290,14 +294,17 @@ function checkKeyValue(key: string, value: string): void {
   const fail = (problem: string): never => {
     throw new RangeError(problem)
   }
-  if (!/^[A-Za-z0-9._/-]+$/.test(key))
+  if (!/^[A-Za-z0-9._/-]+$/.test(key)) {
     fail(`corosync.conf cannot hold the name ${JSON.stringify(key)}: use letters, digits and ._/-`)
-  if (/[{\r\n\0]|^[ \t]|[ \t]$/.test(value))
+  }
+  if (/[{\r\n\0]|^[ \t]|[ \t]$/.test(value)) {
     fail(
       `corosync.conf cannot hold this value of "${key}": ${JSON.stringify(value)}. Remove each "{" and line feed, and spaces at the ends.`,
     )
-  if (Buffer.byteLength(`${key}: ${value}`) > lineBytesMax)
+  }
+  if (Buffer.byteLength(`${key}: ${value}`) > lineBytesMax) {
     fail(`The value of "${key}" is too long: a line of corosync.conf has at most ${lineBytesMax} bytes.`)
+  }
 }
 
 /** The text is not a valid corosync.conf. */

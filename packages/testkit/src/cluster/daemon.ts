@@ -81,8 +81,9 @@ export class Daemon {
     const folder = this.#node.path('/dev/shm')
     for (const name of readdirSync(folder)) {
       const pid = /^qb-(?:corosync-)?(\d+)-/.exec(name)?.[1]
-      if (pid !== undefined && Number(pid) !== this.pid)
+      if (pid !== undefined && Number(pid) !== this.pid) {
         rmSync(join(folder, name), { recursive: true, force: true })
+      }
     }
   }
 

@@ -7,8 +7,13 @@ const udp = { protocol: 17, checksumAt: 6 } as const
 
 /** Returns the id of the node to which a packet is sent. Returns `undefined` for multicast and unknown addresses. */
 export function targetOf(packet: Buffer): number | undefined {
-  if (packet.length < ipAt || packet.readUInt32BE(ethernetAt) !== 0x02000000 || packet[ethernetAt + 4] !== 0)
+  if (
+    packet.length < ipAt ||
+    packet.readUInt32BE(ethernetAt) !== 0x02000000 ||
+    packet[ethernetAt + 4] !== 0
+  ) {
     return
+  }
   const id = packet[ethernetAt + 5]
   return id === 0xff ? undefined : id
 }

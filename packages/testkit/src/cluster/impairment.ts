@@ -28,8 +28,9 @@ export function completeImpairment(impairment: Impairment): Required<Impairment>
   for (const [name, value] of Object.entries({ delayMs, jitterMs })) {
     if (!(value >= 0 && value <= 60_000)) throw new RangeError(`${name} is ${value}; it must be 0 to 60000.`)
   }
-  if (!(lossRatio >= 0 && lossRatio <= 1))
+  if (!(lossRatio >= 0 && lossRatio <= 1)) {
     throw new RangeError(`lossRatio is ${lossRatio}; it must be 0 to 1.`)
+  }
   return { delayMs, jitterMs, lossRatio }
 }
 
@@ -84,8 +85,9 @@ export class Impairer {
     })
     const listens = Promise.race([once(relay, 'message'), ended(relay)])
     await within(listens, 'the relay for impaired packets')
-    if (!isAlive(relay))
+    if (!isAlive(relay)) {
       throw new Error('The relay for impaired packets did not start; see its standard error.')
+    }
     detach(relay)
     relay.channel?.unref()
     return relay

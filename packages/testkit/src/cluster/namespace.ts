@@ -162,6 +162,7 @@ async function startHolder(
 async function ready(holder: ChildProcessWithoutNullStreams): Promise<void> {
   const result = output(holder)
   await Promise.race([once(holder.stdout, 'data'), result])
-  if (!isAlive(holder))
+  if (!isAlive(holder)) {
     throw new Error(`The namespaces of a node could not be made: ${(await result).stderr.trim()}`)
+  }
 }

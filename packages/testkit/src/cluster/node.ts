@@ -131,8 +131,9 @@ export class ClusterNode {
    */
   async reload(): Promise<void> {
     const { code, stdout, stderr } = await this.exec('corosync-cfgtool', ['-R'])
-    if (code !== 0)
+    if (code !== 0) {
       throw new Error(`Reload through node${this.id} failed: ${stdout}${stderr}\n${this.logTail()}`)
+    }
   }
 
   /** Returns the daemon's view of ring and quorum, or `undefined` if it does not respond within 10 s. */

@@ -278,10 +278,11 @@ export class MachineStage<M extends AnyMachine> {
     const nextMs = (): number => this.#replicated.nextTimerMs ?? Number.POSITIVE_INFINITY
     for (let ticks = 0; nextMs() <= untilMs; this.tick()) {
       ticks = nextMs() > this.#nowMs ? 0 : ticks + 1
-      if (ticks > ticksAtOnceMax)
+      if (ticks > ticksAtOnceMax) {
         throw new Error(
           'A timer schedules itself with { afterMs: 0 } without end. In a group, it would run again with every log entry. Give it a longer delay.',
         )
+      }
     }
     this.#nowMs = untilMs
   }

@@ -60,8 +60,9 @@ export class BystanderRule {
     const [violations, excused] = wasBusy ? [[], problems] : [problems, []]
     if (undisturbed.length === 0) this.#journal.addViolation('No work ran on an undisturbed node')
     for (const problem of violations) this.#journal.addViolation(problem)
-    for (const problem of excused)
+    for (const problem of excused) {
       this.#journal.notJudged.push(`Not judged, because the host was busy: ${problem}`)
+    }
     this.counts = {
       faults: this.counts.faults + 1,
       judged: this.counts.judged + undisturbed.length - excused.length,

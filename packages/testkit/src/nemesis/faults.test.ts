@@ -147,8 +147,9 @@ test('a process that is both paused and killed is dead, and is paused again when
 
 test('kill-all kills the daemon and the replica of every node, whatever other faults there are', () => {
   const faults: Fault[] = [{ kind: 'kill-all' }, { kind: 'pause-node', node: 1 }]
-  for (const node of [1, 2, 3])
+  for (const node of [1, 2, 3]) {
     equal(nodeCondition(node, faults), { ...fine, daemon: 'dead', replica: 'dead' })
+  }
 })
 
 test('with two partitions at once, nodes reach each other only if neither partition separates them', () => {

@@ -313,8 +313,9 @@ function drawPartition(random: Random, kind: PartitionFault['kind'], all: readon
 function drawLinks(random: Random, kind: LinkFault['kind'], all: readonly number[]): LinkFault {
   const nodes = shuffle(random, all).slice(0, 1 + random.below(all.length))
   nodes.sort((a, b) => a - b)
-  if (kind === 'lossy')
+  if (kind === 'lossy') {
     return { kind, nodes, delayMs: 0, jitterMs: 0, lossRatio: (1 + random.below(100)) / 1000 }
+  }
   if (kind === 'cut-direct') return { kind, nodes, delayMs: 0, jitterMs: 0, lossRatio: 1 }
   const delayMs = 1 + random.below(kind === 'slow' ? 25 : 250)
   return { kind, nodes, delayMs, jitterMs: random.below(delayMs), lossRatio: 0 }

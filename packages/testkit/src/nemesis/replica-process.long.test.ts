@@ -38,8 +38,9 @@ test('a replica waits for its daemon, but exits after an error that cannot pass,
     env: { FAILURES: 'CS_ERR_LIBRARY,CS_ERR_TRY_AGAIN,EINVAL' },
   })
   const waits = [replica.waitForReport('opened'), replica.waitForStatus('current', ({ primary }) => primary)]
-  for (const error of await Promise.all(waits.map((wait) => wait.catch(String))))
+  for (const error of await Promise.all(waits.map((wait) => wait.catch(String)))) {
     match(String(error), /on node 2 has exited.*CS_ERR_LIBRARY.*CS_ERR_TRY_AGAIN.*failed with EINVAL/s)
+  }
 })
 
 test.run()

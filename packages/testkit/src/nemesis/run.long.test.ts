@@ -39,7 +39,7 @@ test('after a violation, the run waits for no recovery, but still judges and clo
 })
 
 test('a phase that fails never leaves the verdict ok, nor anything running', async () => {
-  for (const name of ['start', 'beforeEpisode', 'faults', 'recover', 'judge'])
+  for (const name of ['start', 'beforeEpisode', 'faults', 'recover', 'judge']) {
     for (const [error, expected] of [
       [new Error('The group is stuck.'), 'violation'],
       [new NotJudged('The host was busy.'), 'undecided'],
@@ -47,6 +47,7 @@ test('a phase that fails never leaves the verdict ok, nor anything running', asy
       const [phases, { verdict }] = await playWith({ [name]: failWith(error) })
       equal([verdict, phases.endsWith('judge kill close')], [expected, true], name)
     }
+  }
 })
 
 test.run()

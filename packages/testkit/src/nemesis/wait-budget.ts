@@ -49,17 +49,19 @@ export class WaitBudget {
     this.#last = now
     const { what, seen } = this.#wait
     const timeoutMs = Math.min(this.#wait.timeoutMs ?? countedMsMax, countedMsMax)
-    if (this.#countedMs >= timeoutMs)
+    if (this.#countedMs >= timeoutMs) {
       throw new Error(
         `Waited ${inSeconds(timeoutMs)} for ${what}. ` +
           `Time in which the cluster could not work is not included.\n${seen()}`,
       )
+    }
     if (this.#totalMs < overallTimeoutMs) return
     const total = inSeconds(this.#totalMs)
-    if (this.#busyMs > busyShare * this.#totalMs)
+    if (this.#busyMs > busyShare * this.#totalMs) {
       throw new NotJudged(
         `Liveness was not judged: the host was busy for ${inSeconds(this.#busyMs)} of the ${total} spent waiting for ${what}.`,
       )
+    }
     throw new Error(
       `Waited ${total} for ${what}. Corosync had no lasting ring of all nodes, and the host was not busy.\n${seen()}`,
     )
@@ -106,12 +108,13 @@ export function waitWithBudget<T>(wait: Wait<T>, observe: () => Promise<Conditio
 /** Returns how long each process has waited for a CPU, in ms. Processes that have ended are left out. */
 export function cpuWaits(pids: readonly (number | undefined)[]): Map<number, number> {
   const waits = new Map<number, number>()
-  for (const pid of pids)
+  for (const pid of pids) {
     try {
       // The file contains running time and waiting time in ns, and the number of time slices.
       const [, waitedNs] = readFileSync(`/proc/${pid}/schedstat`, 'utf8').split(' ')
       waits.set(pid as number, Number(waitedNs) / 1e6)
     } catch {}
+  }
   return waits
 }
 

@@ -129,8 +129,9 @@ function formatRecord(record: HistoryRecord): string {
 }
 
 function formatInput({ kind, input }: HistoryRecord): string {
-  if (kind === 'membership')
+  if (kind === 'membership') {
     return `nodes ${(input as MembershipChange).members.map(({ nodeid }) => nodeid).join(', ')}`
+  }
   const given = kind === 'effect' ? (input as [unknown, EffectOutcome]) : [input]
   return given
     .filter((each) => each !== undefined)

@@ -29,8 +29,9 @@ export function* listChanges(before: unknown, after: unknown, path = ''): Genera
 }
 
 function* listRows(earlier: Table<unknown>, later: Table<unknown>, path: string): Generator<StateChange> {
-  for (const { key, before, after } of later.changesSince(earlier))
+  for (const { key, before, after } of later.changesSince(earlier)) {
     yield { path: `${path}[${inspect(key)}]`, before, after }
+  }
 }
 
 /** Returns `null` for a value that changes only as a whole. */

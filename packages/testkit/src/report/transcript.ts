@@ -68,8 +68,9 @@ export class Transcript {
   #record(entry: Entry): Step | undefined {
     const { index } = entry
     const records = this.#steps.has(index) ? [] : entry.records
-    if (records.length > 0)
+    if (records.length > 0) {
       this.#steps.set(index, { index, atMs: this.#listener.nowMs(), records, seen: null })
+    }
     for (const record of records) this.#listener.recorded?.(record)
     return this.#steps.get(index)
   }

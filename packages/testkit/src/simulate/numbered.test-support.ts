@@ -29,8 +29,9 @@ class WrittenNumbers {
     const chains = storage?.stored?.entries.map(({ chain }) => Number(chain)) ?? []
     const whole = chains.length === commit && chains.every((chain, place) => chain === place + 1)
     if (!whole) this.violations.push(`node ${nodeid}: record ${commit}, entries ${chains}`)
-    if (commit < this.completed)
+    if (commit < this.completed) {
       this.violations.push(`node ${nodeid}: ${this.completed} writes completed, ${commit} found`)
+    }
     this.submitted = commit
     this.completed = commit
   }

@@ -49,8 +49,9 @@ test('a run that does not recover in the calm phase fails', () => {
 test('a failing run is shrunk to the steps that it needs', () => {
   const fails = (plan: RunOptions['plan']) => {
     const step: RunOptions['step'] = ({ environment: { statistics } }) => {
-      if (statistics.of('daemon died') > 1 && statistics.of('message lost at a merge') > 0)
+      if (statistics.of('daemon died') > 1 && statistics.of('message lost at a merge') > 0) {
         throw new Error('both')
+      }
     }
     return playNumbered(0, 0, { nodes: 3, plan, step })
   }

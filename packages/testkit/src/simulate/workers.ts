@@ -54,9 +54,10 @@ export async function runJobs<Job extends Serializable, Result>(
 
 async function endOf(child: ChildProcess): Promise<never> {
   const [code, signal] = await once(child, 'exit')
-  if (signal !== null)
+  if (signal !== null) {
     throw new Error(
       `A simulation worker was killed by ${signal}. If the host ran out of memory, use fewer workers: --jobs.`,
     )
+  }
   throw new Error(`A simulation worker exited with code ${code}. Its own error message is printed above.`)
 }

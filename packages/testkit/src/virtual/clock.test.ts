@@ -73,10 +73,11 @@ test('a cron expression that is not valid is reported, and its timer ends', asyn
   const clock = new VirtualClock()
   const replicas = await openAll(clock)
   const texts: string[] = []
-  for (const replica of replicas)
+  for (const replica of replicas) {
     replica.on('warning', (warning) => {
       if ('text' in warning) texts.push(warning.text)
     })
+  }
   await replicas[0]?.submit.every('99 * * * *')
   await clock.advance(hourMs)
   is(texts.length, 1)

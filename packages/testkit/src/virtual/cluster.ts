@@ -91,9 +91,11 @@ export class VirtualCluster<
   /** The services that can respond now, by node. Leaves out services that are starting, closing or paused. */
   get services(): ReadonlyMap<number, Service> {
     const services = new Map<number, Service>()
-    for (const { nodeid, running } of this.#nodes)
-      if (running?.service && !running.isClosing && running.process.isRunning)
+    for (const { nodeid, running } of this.#nodes) {
+      if (running?.service && !running.isClosing && running.process.isRunning) {
         services.set(nodeid, running.service)
+      }
+    }
     return services
   }
 
@@ -231,8 +233,9 @@ export class VirtualCluster<
 
   #node(nodeid: number): Node<Service> {
     const node = this.#nodes.find((each) => each.nodeid === nodeid)
-    if (node === undefined)
+    if (node === undefined) {
       throw new Error(`This cluster has the nodes ${this.#options.nodes}, not ${nodeid}.`)
+    }
     return node
   }
 }

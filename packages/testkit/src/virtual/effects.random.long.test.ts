@@ -89,8 +89,9 @@ class Run {
     for (let round = 0; round < 40 && this.problems.length === 0; round++) {
       for (const [nodeid, replica] of cluster.services) {
         this.#submit(replica)
-        if (this.#random.oneIn(4))
+        if (this.#random.oneIn(4)) {
           replica.setLabels(labelsOfNodes[nodeid]?.filter(() => this.#random.oneIn(2)) ?? [])
+        }
       }
       cluster.disturb()
       this.#leap(cluster)
@@ -100,14 +101,17 @@ class Run {
     await cluster.repair()
     for (const [nodeid, replica] of cluster.services) replica.setLabels(labelsOfNodes[nodeid] ?? [])
     const replicas = [...cluster.services.values()]
-    for (let seconds = 0; seconds < 600 && !isAtRest(replicas); seconds += 10)
+    for (let seconds = 0; seconds < 600 && !isAtRest(replicas); seconds += 10) {
       await cluster.clock.advance(10_000)
+    }
     const [first, ...others] = replicas.map(({ state }) => state)
     for (const state of others) equal(state, first, 'all replicas have the same state')
     const { started = {}, ended = {} } = first ?? {}
-    for (const [key, count] of Object.entries(started))
-      if (ended[key]?.length !== count)
+    for (const [key, count] of Object.entries(started)) {
+      if (ended[key]?.length !== count) {
         this.problems.push(`${key} was started ${count} times, but its outcomes are: ${ended[key]}`)
+      }
+    }
     await cluster.close()
     return ended
   }
@@ -154,14 +158,17 @@ class Run {
 
   #checkAlone(begun: StartedAttempt): void {
     const { process, key, attempt } = begun
-    if (labelsOfJobs[key]?.some((label) => !labelsOfNodes[process.nodeid]?.includes(label)))
+    if (labelsOfJobs[key]?.some((label) => !labelsOfNodes[process.nodeid]?.includes(label))) {
       this.problems.push(`${key}: node ${process.nodeid} lacks a label`)
+    }
     const highest = this.#tokens.get(key) ?? 0
     if (attempt.token < highest) this.problems.push(`${key}: token ${attempt.token} follows ${highest}`)
     this.#tokens.set(key, attempt.token)
-    for (const other of this.#begun)
-      if (other !== begun && other.key === key && other.process.isRunning && !other.attempt.signal.aborted)
+    for (const other of this.#begun) {
+      if (other !== begun && other.key === key && other.process.isRunning && !other.attempt.signal.aborted) {
         this.problems.push(`${key}: the tokens ${attempt.token} and ${other.attempt.token} are valid at once`)
+      }
+    }
   }
 }
 
@@ -186,8 +193,9 @@ test('no two processes may perform an effect at the same time, and each effect e
   }
   if (seedAlone !== undefined) return
   ok(lost >= runs, `only ${lost} attempts lost their lease`)
-  for (const status of ['done', 'failed', 'stopped'])
+  for (const status of ['done', 'failed', 'stopped']) {
     ok(seen.has(status), `${status} is missing in ${[...seen]}`)
+  }
 })
 
 test.run()

@@ -83,8 +83,9 @@ export class VirtualProcess implements Clock {
     const waiting = this.#waiting ?? []
     this.#waiting = null
     // Each of them can pause or kill the process again.
-    while (waiting.length > 0)
+    while (waiting.length > 0) {
       for (const act of waiting.splice(random.below(Math.min(3, waiting.length)), 1)) this.deliver(act)
+    }
   }
 
   /** Holds back all events of the transport, as a daemon that hangs does. The process itself continues. */

@@ -27,7 +27,7 @@ const leases = defineMachine({
 
 const rightMs = Date.UTC(2026, 6)
 
-for (const wrongMs of [-90_000, 90_000])
+for (const wrongMs of [-90_000, 90_000]) {
   test(`clocks that are wrong by ${wrongMs} ms are corrected: the time of day follows, and leases keep their length`, async () => {
     const clocks = [1, 2, 3].map(() => new VirtualClock(rightMs + wrongMs))
     const advance = async (ms: number): Promise<void> => {
@@ -66,5 +66,6 @@ for (const wrongMs of [-90_000, 90_000])
     )
     await Promise.all(replicas.map((each) => each.close()))
   })
+}
 
 test.run()

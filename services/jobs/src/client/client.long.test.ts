@@ -93,8 +93,9 @@ test('an input that is nested too deeply, and a command with a NUL, are refused'
     { command: 'rm a\0b' },
     { command: 'x', directory: '/\0' },
     { command: 'x', env: { A: '\0' } },
-  ])
+  ]) {
     is(await codeOf(client.put('bad', spec)), 'bad-request')
+  }
 })
 
 test('a spec is stored as JSON, or rejected', async ({ client, group }) => {
@@ -117,14 +118,16 @@ test('a spec is stored as JSON, or rejected', async ({ client, group }) => {
     new Map(),
     new Uint8Array(1),
     JSON.parse('{"__proto__":1}'),
-  ])
+  ]) {
     is((await put([part])).statusCode, 400, String(part))
+  }
   await client.delete('json')
 })
 
 test('each kind of name has the same rules wherever it occurs', async ({ client, group }) => {
-  for (const lock of ['', 'a\0b', '__proto__', '\ud800', 'x'.repeat(513)])
+  for (const lock of ['', 'a\0b', '__proto__', '\ud800', 'x'.repeat(513)]) {
     is(await codeOf(client.put('named', { handler: 'x', lock })), 'bad-request', lock)
+  }
   for (const name of ['', '..', '__proto__', 'a b', 'x'.repeat(101)]) {
     const codes = [
       client.put(name, { handler: 'x' }),
@@ -188,8 +191,9 @@ test('the schedule lists the next times in order, without those of paused jobs',
 })
 
 test('jobs are listed by name, and found by text and state', async ({ client, group }) => {
-  for (const name of ['list/a', 'list/b', 'list/c'])
+  for (const name of ['list/a', 'list/b', 'list/c']) {
     await client.put(name, { command: `echo ${name.toUpperCase()}` })
+  }
   await client.pause('list/b')
   const names = async (input: object): Promise<string[]> => {
     const { items, cursor } = await query(group, 'list', input)

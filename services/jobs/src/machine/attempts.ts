@@ -152,17 +152,20 @@ export function attemptEnded(
   outcome: EffectOutcome<AttemptResult>,
   ctx: Context,
 ): void {
-  if (outcome.status === 'done')
+  if (outcome.status === 'done') {
     addOutput(state, ctx, id, textOf(outcome.result?.output), outcome.result?.omitted)
+  }
   const run = state.runs.get(runKey(id)) as Run
   ctx.cancel(timerOf(run))
   const ending = endingOf(outcome)
   const awaitsLockOn = outcome.status === 'done' ? outcome.result?.awaitsLockOn : undefined
   if (ending.status === 'succeeded') end(state, ctx, run, ending)
   else if (run.stopAs !== null) stopped(state, ctx, run, ending)
-  else if (awaitsLockOn !== undefined && run.status === 'waiting' && spec.lock !== undefined)
+  else if (awaitsLockOn !== undefined && run.status === 'waiting' && spec.lock !== undefined) {
     startEffect(state, ctx, run, 'awaitLock', awaitsLockOn)
-  else retryOrEnd(state, ctx, run, ending)
+  } else {
+    retryOrEnd(state, ctx, run, ending)
+  }
 }
 
 /** Receives the outcome of a wait for a lock. After a failure too, the attempt finds out whether it can get the lock. */
@@ -222,10 +225,12 @@ const textOf = (part: unknown): string => (typeof part === 'string' ? part : '')
 
 function endingOf(outcome: EffectOutcome<Partial<AttemptResult> | null>): Ending {
   if (outcome.status === 'lost') return { status: 'lost', message: 'Its node was lost or restarted' }
-  if (outcome.status === 'timed-out' || outcome.status === 'stopped')
+  if (outcome.status === 'timed-out' || outcome.status === 'stopped') {
     return { status: outcome.status, message: '' }
-  if (outcome.status === 'failed')
+  }
+  if (outcome.status === 'failed') {
     return { status: 'failed', message: outcome.error.slice(0, messageLengthMax) }
+  }
   const { ok, exitCode, message, isTimeout, isLost } = outcome.result ?? {}
   const failure = isLost === true ? 'lost' : isTimeout === true ? 'timed-out' : 'failed'
   return {
@@ -250,7 +255,9 @@ export function stop(state: Draft, ctx: Context, run: Run, ending: Ending): void
 
 /** Replaces the attempt of each run that waits for a node or a lock. The new attempt has the job's new spec. */
 export function restartWaiting(state: Draft, ctx: Context, job: string): void {
-  for (const run of openRuns(state, job))
-    if (run.status === 'waiting' && isAttempted(run))
+  for (const run of openRuns(state, job)) {
+    if (run.status === 'waiting' && isAttempted(run)) {
       stop(state, ctx, run, { status: 'waiting', message: '' })
+    }
+  }
 }

@@ -22,11 +22,13 @@ export function findChainProblem(
   if (after === undefined) return null
   const chain = chainOf(links, after)
   const cycle = [name, ...chain.slice(0, chain.indexOf(name) + 1)]
-  if (cycle.length > 1)
+  if (cycle.length > 1) {
     return { code: 'cycle', message: `'${name}' would run after itself: ${cycle.join(' after ')}` }
+  }
   // `chainOf` stops at this length, so it would not find a longer cycle.
-  if (chain.length === chainMax)
+  if (chain.length === chainMax) {
     return { code: 'full', message: `${chainMax} jobs run after one another already` }
+  }
   const others = links.listDependents(after, dependentsMax + 1).filter((other) => other !== name)
   if (others.length < dependentsMax) return null
   return { code: 'full', message: `${dependentsMax} jobs run after '${after}' already` }
@@ -35,7 +37,8 @@ export function findChainProblem(
 /** Returns the names of all jobs before one in its chain: its `after`, the `after` of that job, and so on. */
 export function chainOf(links: Links, after: string | undefined): string[] {
   const chain: string[] = []
-  for (let next = after; next !== undefined && chain.length < chainMax; next = links.afterOf(next))
+  for (let next = after; next !== undefined && chain.length < chainMax; next = links.afterOf(next)) {
     chain.push(next)
+  }
   return chain
 }

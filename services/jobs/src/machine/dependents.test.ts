@@ -52,13 +52,14 @@ test('an alert knows the host and the last lines of the run, even after that run
 })
 
 test('only alerts are retried by default', () => {
-  for (const on of jobEvent.options)
+  for (const on of jobEvent.options) {
     for (const retries of [undefined, 0]) {
       const jobs = new Jobs()
       jobs.put('alert', { after: '*', on, retries })
       jobs.fail(jobs.run('alert')[0] as number)
       is(jobs.get(1).status, on === 'success' || retries === 0 ? 'failed' : 'waiting', on)
     }
+  }
 })
 
 test('an alert runs after the last retry has failed, and after lost and missed runs', () => {

@@ -23,17 +23,19 @@ test('a job with values of wrong types is refused', () => {
     { after: 5 },
     { tag: { length: 5 } },
     { tag: 'x'.repeat(1_000) },
-  ])
+  ]) {
     is(
       codeOf(() => jobs.put('a', forge(spec))),
       'invalid',
       JSON.stringify(spec).slice(0, 100),
     )
-  for (const name of ['', 'a b', 'x'.repeat(101)])
+  }
+  for (const name of ['', 'a b', 'x'.repeat(101)]) {
     is(
       codeOf(() => jobs.put(name, {})),
       'invalid',
     )
+  }
   throws(() => jobs.stage.submit.put({ name: 'a', spec: forge(null), condition: 'any', by: 'ann' }))
   throws(() => jobs.put('a', forge({ input: 5n })))
   is(jobs.stage.state.jobs.size, 0)
@@ -76,12 +78,13 @@ test('an invalid command does not affect other jobs', () => {
     ['announce', { labels: 'command' }],
     ['startNext' as never, 'a'],
   ]
-  for (const [command, input] of forged)
+  for (const [command, input] of forged) {
     try {
       ;(submit[command] as (input: unknown) => unknown)(input)
     } catch {
       // The command may be rejected, or have no effect.
     }
+  }
   is(jobs.job('a').by.length <= 200, true)
   jobs.pass('1h')
   jobs.end(1)
@@ -95,11 +98,12 @@ test('a report with too many parts is refused, because it would keep every repli
   ok(jobs.begin(run))
   const { token } = jobs.get(run)
   const output = Array.from({ length: 40_000 }, () => ({ run, token: token as number, text: 'x' }))
-  for (const forged of [output, new Set(output) as never])
+  for (const forged of [output, new Set(output) as never]) {
     is(
       codeOf(() => jobs.stage.submit.report({ begun: [], output: forged })),
       'invalid',
     )
+  }
   is(jobs.get(run).output.end, 0)
 })
 

@@ -58,8 +58,9 @@ test('runs older than `keepFor` are deleted when another run ends', () => {
 test('the oldest runs are deleted if there are too many', () => {
   const state = { ...initialState(), settings: defaultSettings } as Draft
   const output = { start: 0, end: 0 }
-  for (const [id, endedMs] of [null, 3, 1, 2].entries())
+  for (const [id, endedMs] of [null, 3, 1, 2].entries()) {
     saveRun(state, { id, endedMs, output, account: null } as Run)
+  }
   state.openRuns = 1
   forgetExcess(state, 3)
   is(state.runs.size, 4)

@@ -141,16 +141,19 @@ function forgetOld(state: Draft, ctx: Context, ended: Run, keepRuns: number): vo
   const { id, job, target, endedMs, account } = ended
   const isAlike = (run: Run): boolean => run.target === target && isFailure(run) === isFailure(ended)
   let kept = 1
-  for (const [, run] of state.runs.where('job', job, { reverse: true }))
+  for (const [, run] of state.runs.where('job', job, { reverse: true })) {
     if (run.id !== id && !isOpen(run) && isAlike(run) && ++kept > keepRuns) forget(state, run)
-  for (const [, run] of state.runs.whereRange('keepUntilMs', { below: endedMs as number, limit: 10 }))
+  }
+  for (const [, run] of state.runs.whereRange('keepUntilMs', { below: endedMs as number, limit: 10 })) {
     forget(state, run)
+  }
   // A client that exceeds its share loses its own oldest runs, and not those of others.
-  if (account !== null)
+  if (account !== null) {
     for (const [, run] of state.runs.where('endedFor', account, { limit: 10 })) {
       if (roomOf(state, account, 'endedRuns', ctx) >= 0) break
       if (run.id !== id) forget(state, run)
     }
+  }
   forgetExcess(state, state.settings.endedRunsMax)
 }
 

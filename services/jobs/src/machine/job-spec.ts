@@ -309,11 +309,13 @@ export const jobSpecs = z.record(jobName, jobSpec.safeExtend({ paused: z.boolean
 function* problemsOf(spec: Readonly<Record<string, unknown>>): Iterable<string> {
   const given = (names: readonly string[]): string[] => names.filter((name) => spec[name] !== undefined)
   const times = given(['cron', 'every', 'at', 'after'])
-  if (times.length > 1)
+  if (times.length > 1) {
     yield `a job can have only one of 'cron', 'every', 'at' and 'after' (got ${times.join(', ')})`
+  }
   const works = given(['command', 'request', 'handler'])
-  if (works.length !== 1)
+  if (works.length !== 1) {
     yield `a job needs exactly one of 'command', 'request' and 'handler' (got ${works.length})`
+  }
   for (const [name, needed] of [
     ['timeZone', 'cron'],
     ['on', 'after'],
@@ -322,10 +324,12 @@ function* problemsOf(spec: Readonly<Record<string, unknown>>): Iterable<string> 
     ['envFiles', 'command'],
     ['limits', 'command'],
     ['input', 'handler'],
-  ] as const)
+  ] as const) {
     if (spec[name] !== undefined && spec[needed] === undefined) yield `'${name}' needs '${needed}'`
-  if (spec['user'] !== undefined && !needsUser(spec))
+  }
+  if (spec['user'] !== undefined && !needsUser(spec)) {
     yield "'user' needs 'command', or a 'request' with 'urlFile' or 'headerFiles'"
+  }
   const { cron, timeZone } = spec as { cron?: string; timeZone?: string }
   const problem = cron === undefined ? undefined : cronProblem(cron, timeZone)
   if (problem !== undefined) yield problem
@@ -334,17 +338,20 @@ function* problemsOf(spec: Readonly<Record<string, unknown>>): Iterable<string> 
 /** Returns the times of a valid job that do not fit its schedule, as sentences. */
 function* timingProblemsOf(spec: z.output<typeof jobFields>): Iterable<string> {
   const { at, expires, delay, overlap, overdueAfter } = spec
-  if (at !== undefined && expires !== undefined && Date.parse(expires) < Date.parse(at))
+  if (at !== undefined && expires !== undefined && Date.parse(expires) < Date.parse(at)) {
     yield "'expires' is before 'at', so the job would never run"
+  }
   if (delay === undefined && overdueAfter === undefined) return
   const intervals = listIntervals(spec)
   if (intervals.length === 0) return
   const shortestMs = Math.min(...intervals)
   const interval = `the time between two runs (${formatElapsed(shortestMs)})`
-  if (delay !== undefined && overlap !== 'allow' && parseDuration(delay) > shortestMs)
+  if (delay !== undefined && overlap !== 'allow' && parseDuration(delay) > shortestMs) {
     yield `'delay' must not be longer than ${interval}, or runs would be skipped (got ${delay})`
-  if (overdueAfter !== undefined && parseDuration(overdueAfter) < shortestMs)
+  }
+  if (overdueAfter !== undefined && parseDuration(overdueAfter) < shortestMs) {
     yield `'overdueAfter' must not be shorter than ${interval}, or each run would be overdue (got ${overdueAfter})`
+  }
 }
 
 /** Returns some intervals of a schedule in milliseconds. They depend neither on today nor on daylight saving time. */

@@ -66,12 +66,14 @@ function putSpec(state: Draft, input: PutInput, ctx: Context) {
   if (json === beforeJson) return { revision: before?.revision as number, created: false, changed: false }
   checkSpec(state, name, spec)
   checkAfter(state, name, spec)
-  for (const { setting, growth, room } of measureChange(state, input, ctx))
-    if (growth > Math.max(0, room))
+  for (const { setting, growth, room } of measureChange(state, input, ctx)) {
+    if (growth > Math.max(0, room)) {
       reject(
         'full',
         `There is no room for '${name}': delete jobs that you do not need, or raise the setting jobs.${setting}`,
       )
+    }
+  }
   state.specBytes += estimateSpecBytes(spec) - estimateSpecBytes(before?.spec)
   state.revision += 1
   const isRescheduled = before === undefined || scheduleOf(before.spec) !== scheduleOf(spec)
@@ -113,11 +115,12 @@ export function checkSpec(
 ): void {
   policyOf(spec)
   checkLabels(labelsOf(spec))
-  if (sizeOf(spec) > jobSizeMax)
+  if (sizeOf(spec) > jobSizeMax) {
     reject(
       'full',
       `The specification of '${name}' has ${sizeOf(spec)} characters, but at most ${jobSizeMax} are allowed: move long values into a file that the job reads`,
     )
+  }
 }
 
 const sizeOf = (spec: JobSpec | undefined): number => JSON.stringify(spec)?.length ?? 0
@@ -205,11 +208,11 @@ function schedule(ctx: Context, { name, spec, lastDueMs }: Job): void {
   const { everyMs, atMs } = policyOf(spec)
   const { cron, timeZone = 'UTC' } = spec
   const timer = dueTimer(name)
-  if (cron !== undefined)
+  if (cron !== undefined) {
     ctx.schedule(timer, { cron, timeZone, missed: 'all', after: lastDueMs }, 'due', name)
-  else if (everyMs !== null)
+  } else if (everyMs !== null) {
     ctx.schedule(timer, { afterMs: lastDueMs + everyMs - ctx.timeOfDay }, 'due', name)
-  else if (atMs !== null) ctx.schedule(timer, { at: atMs }, 'due', name)
+  } else if (atMs !== null) ctx.schedule(timer, { at: atMs }, 'due', name)
   else ctx.cancel(timer)
 }
 
@@ -248,8 +251,9 @@ export function startAfter(
 ): void {
   scheduleDependents(ctx, { jobs: others, cause })
   const job = state.jobs.get(name)
-  if (job !== undefined)
+  if (job !== undefined) {
     startJob(state, ctx, job, { dueMs: ctx.timeOfDay, untilMs: null, cause, account: job.account })
+  }
 }
 
 export interface RunInput {
@@ -297,12 +301,13 @@ export function remove(state: Draft, { name, condition }: RemoveInput, ctx: Cont
   state.jobs.delete(name)
   state.specBytes -= estimateSpecBytes(job.spec)
   chargeJob(state, job, -1)
-  for (const [, run] of state.runs.where('job', name))
+  for (const [, run] of state.runs.where('job', name)) {
     if (isOpen(run)) {
       const orphan = { ...run, isJobDeleted: true }
       saveRun(state, orphan)
       stop(state, ctx, orphan, { status: 'stopped', message: 'The job was deleted' })
     } else forget(state, run)
+  }
 }
 
 /** Returns a job, or `undefined` if it does not exist. @throws {Rejection} the condition does not hold */
@@ -310,8 +315,9 @@ function findJob({ jobs }: Draft, name: string, condition: Condition): Job | und
   const job = jobs.get(name)
   const data = { revision: job?.revision ?? null }
   if (condition === 'any') return job
-  if (condition === 'absent' && job !== undefined)
+  if (condition === 'absent' && job !== undefined) {
     reject('revision-mismatch', `The job '${name}' exists`, data)
+  }
   if (condition === 'present' && job === undefined) reject('not-found', `There is no job '${name}'`)
   if (typeof condition === 'number' && job?.revision !== condition) {
     const now = job === undefined ? 'does not exist' : `has revision ${job.revision} now, not ${condition}`

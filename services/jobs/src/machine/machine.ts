@@ -111,8 +111,9 @@ export const jobs = defineMachine({
 
     stopRun(state, { run: id, by, prefixes = [''] }: StopInput, ctx) {
       const run = state.runs.get(runKey(id))
-      if (run === undefined || !prefixes.some((prefix) => run.job.startsWith(prefix)))
+      if (run === undefined || !prefixes.some((prefix) => run.job.startsWith(prefix))) {
         reject('not-found', `There is no run ${id}`)
+      }
       ctx.allowGrowth()
       if (isOpen(run)) stop(state, ctx, run, { status: 'stopped', message: `Stopped by ${clientName(by)}` })
     },
@@ -120,8 +121,9 @@ export const jobs = defineMachine({
     /** Takes the reports of a node's runner. Returns the runs of `begun` whose attempts may start. */
     report(state, { begun, output }: ReportInput, ctx) {
       // If a forged list has no length, the sum is NaN. This condition rejects NaN, but `>` would accept it.
-      if (!(begun.length + output.length <= reportPartsMax))
+      if (!(begun.length + output.length <= reportPartsMax)) {
         reject('invalid', `A report can have at most ${reportPartsMax} parts`)
+      }
       ctx.allowGrowth()
       const accepted = begun.filter((each) => noteBegun(state, each, ctx)).map(({ run }) => run)
       for (const { run: id, token, text, omitted } of output) {

@@ -63,8 +63,9 @@ export function targetsFor(state: Draft, spec: JobSpec, { now, isDraining }: Con
 /** @throws {Rejection} `invalid`: there are too many labels, or one is too long */
 export function checkLabels(labels: readonly string[]): void {
   const areLabels = labels.every((each) => typeof each === 'string' && each.length <= labelLengthMax)
-  if (labels.length > labelsMax || !areLabels)
+  if (labels.length > labelsMax || !areLabels) {
     reject('invalid', `At most ${labelsMax} labels of up to ${labelLengthMax} characters are allowed`)
+  }
 }
 
 /** Replaces the labels and the host name of the node that submits the command. */
@@ -76,13 +77,14 @@ export function announce(
   allowGrowth()
   checkLabels(labels)
   if (typeof groupId === 'number') state.groupId ??= groupId
-  if (origin !== null)
+  if (origin !== null) {
     state.nodes.set(`${origin.nodeid}`, {
       nodeid: origin.nodeid,
       host: `${host}`.slice(0, 255),
       labels: [...labels],
       leftAt: null,
     })
+  }
 }
 
 /** Lets the group with this id run the jobs. Returns false if it already may. */

@@ -52,11 +52,12 @@ export function addOutput(state: Draft, ctx: Context, id: number, text: string, 
     dropPiece(state, key, end - start - outputSizeMax)
   }
   // A client that exceeds its share loses its own oldest output, and not that of others.
-  if (account !== null)
+  if (account !== null) {
     for (const [, run] of state.runs.where('outputFor', account)) {
       if (roomOf(state, account, 'outputSize', ctx) >= 0) break
       dropOutput(state, run)
     }
+  }
   for (const [key] of state.outputs) {
     if (state.outputSize <= Math.min(room, state.settings.outputSizeMax)) break
     dropPiece(state, key)

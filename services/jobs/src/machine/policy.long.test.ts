@@ -41,11 +41,11 @@ test('missed `skip`: a run that is less than a minute late is on time', () => {
 })
 
 test('after a short outage, a job of every second has no run with `skip`, and one with `once`', () => {
-  for (const schedule of [{ cron: '* * * * * *' }, { every: '1s' }])
+  for (const schedule of [{ cron: '* * * * * *' }, { every: '1s' }]) {
     for (const [outage, until, next] of [
       ['30s', '00:00:30', '00:00:31'],
       ['125s', '00:02:05', '00:02:06'],
-    ] as const)
+    ] as const) {
       for (const [missed, status] of [
         ['skip', 'missed'],
         ['once', 'waiting'],
@@ -56,6 +56,8 @@ test('after a short outage, a job of every second has no run with `skip`, and on
         jobs.pass('1s')
         equal(jobs.history('a'), [`00:00:01-${until} ${status}`, `${next} waiting`])
       }
+    }
+  }
 })
 
 test('missed `all`: each time gets its run, one after the other', () => {

@@ -54,9 +54,11 @@ export function policyOf(spec: JobSpec): Policy {
 
 function readPolicy(spec: JobSpec) {
   const { every, at, expires, overdueAfter } = spec
-  for (const name of stringFields)
-    if (spec[name] !== undefined && typeof spec[name] !== 'string')
+  for (const name of stringFields) {
+    if (spec[name] !== undefined && typeof spec[name] !== 'string') {
       reject('invalid', `${name} must be a string`)
+    }
+  }
   // A job with `after` must run for each event of the other job. So its runs may overlap by default.
   const overlap = spec.overlap ?? (spec.after === undefined ? 'skip' : 'allow')
   // An event happens only once, so no later run makes up for an alert that has failed.
@@ -101,8 +103,9 @@ export function whenDue(job: Job, { dueMs, nextMs, nowMs, isFull }: DueTime): Du
   const { missed, beginWithinMs } = policyOf(job.spec)
   const isSingle = job.spec.at !== undefined
   // A job with `at` is due only once. Before that, `lastDueMs` is the time at which its schedule was set.
-  if (isSingle && isLate(dueMs, job.lastDueMs))
+  if (isSingle && isLate(dueMs, job.lastDueMs)) {
     return { untilMs: null, ending: { status: 'missed', message: 'It was due before its schedule was set' } }
+  }
   // Without the second condition, a frequent job would make a run for each time in the last minute of an outage.
   const isMissed = isLate(dueMs, nowMs) || nextMs <= nowMs
   const lateMsMax = missed === 'skip' ? 0 : isFull ? onTimeMs : beginWithinMs
@@ -191,10 +194,12 @@ export function retryAfterMs(
 
 function durationMs(duration: string): number {
   // Parsing a long text would keep the replica busy.
-  if (typeof duration !== 'string' || duration.length > 40)
+  if (typeof duration !== 'string' || duration.length > 40) {
     reject('invalid', 'A duration must be a string of at most 40 characters')
-  if (!durationForm.test(duration))
+  }
+  if (!durationForm.test(duration)) {
     reject('invalid', `'${duration}' is not a duration such as 90s, 10m, 1h 30m or 7d`)
+  }
   return Math.min(parseDuration(duration), 3_660 * dayMs)
 }
 

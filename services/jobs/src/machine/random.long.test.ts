@@ -99,13 +99,15 @@ function assertOrderly(played: Jobs, when: string): void {
     const own = open.filter((run) => run.job === name)
     const begun = own.filter((run) => !isQueued(run))
     const { concurrency } = policyOf(job.spec)
-    for (const run of begun)
+    for (const run of begun) {
       ok(begun.filter((other) => shareNode(run, other)).length <= concurrency, `${when}: ${name} overlaps`)
-    for (const run of own.filter(isQueued))
+    }
+    for (const run of own.filter(isQueued)) {
       ok(
         begun.some((other) => shareNode(run, other)),
         `${when}: run ${run.id} is stuck`,
       )
+    }
   }
 }
 

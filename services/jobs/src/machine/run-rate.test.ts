@@ -14,8 +14,9 @@ test('a cron expression counts as often as its timer fires in a minute', () => {
 })
 
 test('seconds of an unknown form count as every second', () => {
-  for (const seconds of ['?', '5/2', '50-10', '*/0', '1-0/0', ','])
+  for (const seconds of ['?', '5/2', '50-10', '*/0', '1-0/0', ',']) {
     is(countRunsPerMinute({ cron: `${seconds} * * * * *` }), 60, seconds)
+  }
 })
 
 test('an interval is rounded up, and a job that does not repeat counts nothing', () => {

@@ -89,8 +89,9 @@ function startRun(state: Draft, ctx: Context, job: Job, occasion: Occasion): num
   const run = newRun(state, job, occasion)
   if (decision === 'start' && mayLaunch(state, run.account)) launch(state, ctx, run)
   else saveRun(state, { ...run, message: 'Waits for earlier runs to finish' })
-  for (const each of others)
+  for (const each of others) {
     stop(state, ctx, each, { status: 'stopped', message: `Replaced by run ${run.id}` })
+  }
   return run.id
 }
 
@@ -102,11 +103,12 @@ function* runsBeside(
   max = Number.POSITIVE_INFINITY,
 ): Iterable<Run> {
   let count = 0
-  for (const run of openRuns(state, name))
+  for (const run of openRuns(state, name)) {
     if (shareNode(run, occasion)) {
       yield run
       if (++count === max) return
     }
+  }
 }
 
 /** Records why a run does not start. If a person wants to start it, the command is rejected instead. */
@@ -121,7 +123,7 @@ export function startNext(state: Draft, name: string, ctx: Context): void {
   if (job === undefined) return
   const { concurrency } = policyOf(job.spec)
   const begun = [...openRuns(state, name)].filter((run) => !isQueued(run))
-  for (const [, run] of state.runs.where('queued', name))
+  for (const [, run] of state.runs.where('queued', name)) {
     if (
       begun.filter((other) => shareNode(run, other)).length < concurrency &&
       mayLaunch(state, run.account)
@@ -129,6 +131,7 @@ export function startNext(state: Draft, name: string, ctx: Context): void {
       launch(state, ctx, run)
       begun.push(run)
     }
+  }
 }
 
 /**

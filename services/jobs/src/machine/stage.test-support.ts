@@ -20,8 +20,9 @@ export class Jobs {
   constructor(start = '2026-01-01T00:00:00Z') {
     this.#startMs = Date.parse(start)
     this.stage = new MachineStage(jobs, { startMs: this.#startMs, nodeids: [1, 2, 3] })
-    for (const nodeid of [1, 2, 3])
+    for (const nodeid of [1, 2, 3]) {
       this.stage.from(nodeid).announce({ labels: [label.command], host: `host${nodeid}` })
+    }
   }
 
   /** Adds or changes a job. No test executes its command. */

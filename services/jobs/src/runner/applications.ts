@@ -103,10 +103,12 @@ export class Applications {
   /** Returns why there is no room for an application with these handlers; `null` if it can connect. */
   findObstacle(identity: Identity, handlers: readonly string[]): string | null {
     const own = [...this.#connected].flatMap((each) => (each.client === identity.name ? each.handlers : []))
-    if (hasShare(identity) && new Set([...own, ...handlers]).size > handlersShare)
+    if (hasShare(identity) && new Set([...own, ...handlers]).size > handlersShare) {
       return `'${identity.name}' may offer at most ${handlersShare} different handlers on one node`
-    if (new Set([...this.#handlers(), ...handlers]).size > this.#handlersMax())
+    }
+    if (new Set([...this.#handlers(), ...handlers]).size > this.#handlersMax()) {
       return 'The applications that are connected to this node have too many different handlers'
+    }
     return null
   }
 
@@ -156,8 +158,9 @@ export class Applications {
       [...this.#runs.values()].filter(({ application }) => application === each).length
     const [application] = able.sort((a, b) => load(a) - load(b))
     // The group may not know yet that the last application with this handler has left, for example after an outage.
-    if (application === undefined)
+    if (application === undefined) {
       return lost(`No application with the handler '${handler}' and access to this job is connected`)
+    }
     const started = new ApplicationRun(application, attempt)
     this.#runs.set(run, started)
     try {

@@ -64,8 +64,9 @@ export class Reports {
   /** @throws {Error} the attempt must not start */
   async begin(begun: StartedAttempt): Promise<void> {
     this.#begun.push(begun)
-    if (!(await this.#startReports.next()).includes(begun.run))
+    if (!(await this.#startReports.next()).includes(begun.run)) {
       throw new Error('The run was stopped before it started')
+    }
   }
 
   /** Returns the output of an attempt. Everything that is written to it is reported. */
@@ -111,7 +112,7 @@ export class Reports {
 
   /** Repeats a report after temporary errors. It is better to have some output twice than not at all. */
   async #untilResponse(report: ReportInput): Promise<readonly number[]> {
-    for (;;)
+    for (;;) {
       try {
         return (await this.#replica.submit.report(report)).begun
       } catch (error) {
@@ -119,5 +120,6 @@ export class Reports {
         if (!(error instanceof QuorateError && temporary.includes(error.code))) return []
         await sleep(repeatAfterMs)
       }
+    }
   }
 }

@@ -66,8 +66,9 @@ function describeRedirect(location: string | undefined, url: string, isSecret: b
 
 async function readUrl(path: string, attempt: RunAttempt, launcher: Launcher): Promise<string> {
   const { data: url } = httpUrl.safeParse(await readSecret(path, attempt, launcher))
-  if (url === undefined)
+  if (url === undefined) {
     throw new Error(`The file ${path} must contain a URL that starts with http:// or https://`)
+  }
   return url
 }
 

@@ -122,12 +122,14 @@ class Runner {
       if (error instanceof Rejection) throw error
       return lost((error as Error).message)
     }
-    if (spec.lock !== undefined && lock === null)
+    if (spec.lock !== undefined && lock === null) {
       return { ok: false, exitCode: null, message: 'Its lock is busy', awaitsLockOn: this.#nodeid }
+    }
     try {
       // The group may have assigned the attempt just before the tag went away. Another node can still start it.
-      if (!this.#permissions.hasTag(spec))
+      if (!this.#permissions.hasTag(spec)) {
         return lost(`Node ${this.#nodeid} does not have the tag '${spec.tag}'`)
+      }
       const begin = (): Promise<void> => orAborted(this.#reports.begin({ run, attempt, token }), signal)
       // An attempt with a handler starts later: when the application asks for its first lease.
       if (spec.handler === undefined) await begin()

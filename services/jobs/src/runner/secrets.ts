@@ -25,14 +25,16 @@ export async function readSecret(
     env: { PATH: '/usr/bin:/bin' },
     output: (data) => parts.push(data),
   })
-  if (code !== 0)
+  if (code !== 0) {
     throw new Error(
       `The file ${path} is missing, or the user ${spec.user ?? launcher.users[0]} may not read it`,
     )
+  }
   const data = Buffer.concat(parts)
   const text = data.toString()
-  if (data.length > secretBytesMax || text.includes('\0') || !data.equals(Buffer.from(text)))
+  if (data.length > secretBytesMax || text.includes('\0') || !data.equals(Buffer.from(text))) {
     throw new Error(`The file ${path} must contain at most 64 KiB of UTF-8 text, without a NUL character`)
+  }
   return text.replace(/\r?\n$/, '')
 }
 
@@ -43,7 +45,8 @@ export async function readSecrets(
   launcher: Launcher,
 ): Promise<Record<string, string>> {
   const secrets = []
-  for (const [name, path] of Object.entries(paths ?? {}))
+  for (const [name, path] of Object.entries(paths ?? {})) {
     secrets.push([name, await readSecret(path, attempt, launcher)])
+  }
   return Object.fromEntries(secrets)
 }

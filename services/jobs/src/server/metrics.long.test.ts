@@ -52,10 +52,11 @@ test('a token sees only the jobs of its prefixes, and nobody sees a name without
 })
 
 test('jobs beyond the limit are only counted', async (context) => {
-  for (let count = 0; count < measuredJobsMax; count += 20)
+  for (let count = 0; count < measuredJobsMax; count += 20) {
     await Promise.all(
       Array.from({ length: 20 }, (_, at) => context.client.put(`a/${count + at}`, { command: 'true' })),
     )
+  }
   const { jobs_unmeasured: unmeasured, ...series } = await scrape(context)
   equal([unmeasured, Object.keys(series).length], [2, measuredJobsMax])
 })

@@ -26,8 +26,9 @@ export function measure(node: JobsNode): () => void {
     registers: [node.metrics],
   })
   // Start each counter at 0. Otherwise, Prometheus would miss its first increase.
-  for (const status of runStatus.options)
+  for (const status of runStatus.options) {
     if (status !== 'waiting' && status !== 'running') runs.inc({ status }, 0)
+  }
   return followEndedRuns(node, ({ status }) => runs.inc({ status }))
 }
 
@@ -89,8 +90,10 @@ function measureJobs(state: ReadonlyJobsState, scope: Scope): Registry {
 }
 
 function findLastDurationMs({ runs }: ReadonlyJobsState, job: string): number | null {
-  for (const [, run] of runs.where('job', job, { reverse: true, limit: searchedRunsMax }))
-    if (run.startedMs !== null && run.endedMs !== null && !run.isJobDeleted)
+  for (const [, run] of runs.where('job', job, { reverse: true, limit: searchedRunsMax })) {
+    if (run.startedMs !== null && run.endedMs !== null && !run.isJobDeleted) {
       return Math.max(0, run.endedMs - run.startedMs)
+    }
+  }
   return null
 }

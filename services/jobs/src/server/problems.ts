@@ -94,13 +94,14 @@ function* findUnrunnable(state: ReadonlyJobsState): Iterable<FoundProblem> {
   for (const [, job] of state.jobs) {
     if (job.isPaused) continue
     const missing = findMissingCause(state, job.spec)
-    if (missing !== null)
+    if (missing !== null) {
       yield describeJob(
         'job-unrunnable',
         job,
         `never starts, because ${missing}`,
         'Change, pause or delete it',
       )
+    }
     const labels = labelsOf(job.spec).join(', ')
     if (!isOffered.has(labels)) isOffered.set(labels, nodesFor(state, job.spec).length > 0)
     if (isOffered.get(labels)) continue

@@ -64,8 +64,9 @@ test('a session follows the default lifetime, keeps what it was granted, and war
   is(shorter.ttlMs, 27_000)
   ok(shorter.expiresAtMs >= longer.expiresAtMs)
 
-  for (const options of [{ ttlMs: 20_000 }, { ttlMs: 20_000 }, { graceMs: 10_000 }])
+  for (const options of [{ ttlMs: 20_000 }, { ttlMs: 20_000 }, { graceMs: 10_000 }]) {
     await client.openSession(options)
+  }
   is(warnings.length, 2)
   match(warnings[0] as string, /ttl of 20 s, the death of any host .* about 8 s .* 27 s/)
   match(warnings[1] as string, 'a grace of 10 s')

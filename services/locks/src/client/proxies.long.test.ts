@@ -133,7 +133,7 @@ const proxies: Readonly<Record<string, (response: ServerResponse) => void>> = {
   },
 }
 
-for (const [name, respond] of Object.entries(proxies))
+for (const [name, respond] of Object.entries(proxies)) {
   test(`a holder learns that an operator took its lock, even if a proxy ${name}`, async ({
     nodes,
     urls: [url = ''],
@@ -156,5 +156,6 @@ for (const [name, respond] of Object.entries(proxies))
     proxy.closeAllConnections()
     proxy.close()
   })
+}
 
 test.run()

@@ -4,16 +4,18 @@ import { createStandIn } from '@quorate/test-support/stand-in'
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
 
-for (const method of ['release', Symbol.asyncDispose, Symbol.dispose] satisfies (keyof Lock)[])
+for (const method of ['release', Symbol.asyncDispose, Symbol.dispose] satisfies (keyof Lock)[]) {
   test(`${String(method)} is repeated if a node rejects it`, async () => {
     let releases = 0
     const server = createStandIn(({ url = '' }, response) => {
       const result = url.includes('/acquire')
         ? { status: 'granted', tokens: { x: 1 } }
         : { session: 'a', ttlMs: 600_000 }
-      if (url.includes('/release') && ++releases === 1)
+      if (url.includes('/release') && ++releases === 1) {
         response.writeHead(500).end(JSON.stringify({ error: { code: 'internal', message: 'A bug' } }))
-      else response.end(JSON.stringify({ result }))
+      } else {
+        response.end(JSON.stringify({ result }))
+      }
     }).unref()
     await using client = new LockClient({
       urls: [`http://127.0.0.1:${await listen(server, 0)}`],
@@ -23,5 +25,6 @@ for (const method of ['release', Symbol.asyncDispose, Symbol.dispose] satisfies 
     await Promise.allSettled([lock[method]()])
     await waitUntil(() => releases === 2)
   })
+}
 
 test.run()

@@ -199,8 +199,9 @@ test('the id of a request cannot be used for another request', () => {
     [permits('x', 2, 3), {}],
     [[permits('x', 1, 3), exclusive('y')], {}],
     [permits('x', 1, 3), { owner: 'another' }],
-  ] as const)
+  ] as const) {
     isRejected(() => ask(stage, 'a', want, options), 'bad-request')
+  }
 })
 
 test('an owner reenters its lock with the same token, and must release it once for each request', () => {
@@ -224,12 +225,14 @@ test('an owner that holds a lock in both modes can still reenter it exclusively'
 
 test('the cost of reentering a lock does not grow with its holders, or with the locks of the session', () => {
   const stage = stageOf('a', 'b')
-  for (let id = 0; id < 500; id++)
+  for (let id = 0; id < 500; id++) {
     for (const [session, lock] of [
       ['a', `${id}`],
       ['b', 'x'],
-    ] as const)
+    ] as const) {
       acquire(stage, session, shared(lock), { id: `${id}` })
+    }
+  }
   const token = acquire(stage, 'a', shared('x'))
   const again = { id: 'again', reentrant: true }
   ok(readsDuring(() => is(acquire(stage, 'a', shared('x'), again), token)) < 50)
@@ -251,8 +254,9 @@ test('another owner of the same session cannot reenter a lock', () => {
 test('an owner that shares a lock cannot get it exclusively as well', () => {
   const stage = stageOf('a')
   acquire(stage, 'a', shared('x'))
-  for (const reentrant of [true, false])
+  for (const reentrant of [true, false]) {
     isRejected(() => ask(stage, 'a', exclusive('x'), { id: 'more', reentrant }), 'upgrade-rejected')
+  }
 })
 
 test('requests of missing and expired sessions are refused', () => {
@@ -276,14 +280,16 @@ test('an invalid request is refused and changes nothing', () => {
     permits('s', 1.5, 3),
     { mode: 'upgradable', lock: 'x' } as never,
   ]
-  for (const want of wrong)
+  for (const want of wrong) {
     is(
       codeOf(() => ask(stage, 'a', want)),
       'bad-request',
       JSON.stringify(want),
     )
-  for (const options of [{ id: '' }, { waitMs: -1 }, { waitMs: Number.NaN }, { value: 'v'.repeat(9999) }])
+  }
+  for (const options of [{ id: '' }, { waitMs: -1 }, { waitMs: Number.NaN }, { value: 'v'.repeat(9999) }]) {
     isRejected(() => ask(stage, 'a', exclusive('x'), options), 'bad-request')
+  }
   is(stage.state.lastSequence, 0)
 })
 

@@ -127,12 +127,14 @@ export function checkSession(state: Draft, id: string, ctx: LockContext): Sessio
 export function checkGeneration({ sessions }: Draft, { session: id, generation = 0 }: RequestName): void {
   const session = sessions.get(id)
   if (session === undefined || session.generation === generation) return
-  if (!Number.isSafeInteger(generation) || generation < 0)
+  if (!Number.isSafeInteger(generation) || generation < 0) {
     reject('bad-request', `generation must be a whole number of at least 0 (got ${generation})`)
-  if (generation < session.generation)
+  }
+  if (generation < session.generation) {
     reject('superseded', `generation must be at least ${session.generation} by now (got ${generation})`, {
       generation: session.generation,
     })
+  }
   sessions.set(id, { ...session, generation })
 }
 
@@ -174,26 +176,31 @@ function checkInput({ id, owner, wants, waitMs, value }: AcquireInput): void {
   checkName('id', id, idLengthMax)
   if (owner !== '') checkName('owner', owner, idLengthMax)
   checkValue(value)
-  if (wants.length < 1 || wants.length > wantsMax)
+  if (wants.length < 1 || wants.length > wantsMax) {
     reject('bad-request', `A request must name 1 to ${wantsMax} locks (got ${wants.length})`)
+  }
   for (const { lock } of wants) checkName('lock', lock)
-  if (new Set(wants.map(({ lock }) => lock)).size < wants.length)
+  if (new Set(wants.map(({ lock }) => lock)).size < wants.length) {
     reject('bad-request', 'The request names the same lock twice')
+  }
   for (const want of wants) checkMode(want)
-  if (waitMs !== null && !(Number.isSafeInteger(waitMs) && waitMs >= 0 && waitMs <= waitMsMax))
+  if (waitMs !== null && !(Number.isSafeInteger(waitMs) && waitMs >= 0 && waitMs <= waitMsMax)) {
     reject('bad-request', `waitMs must be a whole number from 0 to ${waitMsMax}, or null (got ${waitMs})`)
+  }
 }
 
 function checkMode(want: Want): void {
   if (want.mode === 'exclusive' || want.mode === 'shared') return
-  if (want.mode !== 'permits')
+  if (want.mode !== 'permits') {
     reject('bad-request', 'The mode of a lock must be exclusive, shared or permits')
+  }
   const { count, of } = want
-  if (!(Number.isSafeInteger(of) && Number.isSafeInteger(count) && 1 <= count && count <= of))
+  if (!(Number.isSafeInteger(of) && Number.isSafeInteger(count) && 1 <= count && count <= of)) {
     reject(
       'bad-request',
       `'${want.lock}': count and of must be whole numbers, with 1 <= count <= of (got ${count} and ${of})`,
     )
+  }
 }
 
 function checkBounds(state: Draft, { client }: Session, request: Request, ctx: LockContext): void {
@@ -201,27 +208,30 @@ function checkBounds(state: Draft, { client }: Session, request: Request, ctx: L
   const { locks } = state
   const { requestsPerSessionMax, locksMax } = state.settings
   checkBytes(state, client, request.bytes, ctx)
-  if (countRequests(state, request.session) >= requestsPerSessionMax)
+  if (countRequests(state, request.session) >= requestsPerSessionMax) {
     reject(
       'too-many-requests',
       `The session already has ${requestsPerSessionMax} requests (requestsPerSessionMax): release some locks first`,
     )
+  }
   const added = wants.filter(({ lock }) => !locks.has(lock)).length
-  if (added > 0 && locks.size + added > locksMax)
+  if (added > 0 && locks.size + added > locksMax) {
     reject('too-many-locks', `${locks.size} of ${locksMax} locks are in use (locksMax): try again later`)
+  }
 }
 
 function checkWant(state: Draft, request: Request, want: Want): void {
   const lock = lockOf(state, want.lock)
   checkKind(lock, want)
   if (want.mode !== 'exclusive' || lock.holders === 0 || reentered(state, request, want) !== undefined) return
-  if (holdOf(state, request, want.lock, 'shared')?.want.mode === 'shared')
+  if (holdOf(state, request, want.lock, 'shared')?.want.mode === 'shared') {
     reject(
       'upgrade-rejected',
       `This owner holds '${want.lock}' in shared mode. Release it, and then acquire it in exclusive mode. ` +
         'Others may change the protected data in between, so read it again',
       { lock: want.lock },
     )
+  }
 }
 
 function wait(
@@ -241,8 +251,8 @@ function wait(
 
 function checkQueues(state: Draft, { wants }: Request): void {
   const { waitersPerLockMax, waitersMax } = state.settings
-  for (const { lock } of wants)
-    if (lockOf(state, lock).waiters >= waitersPerLockMax)
+  for (const { lock } of wants) {
+    if (lockOf(state, lock).waiters >= waitersPerLockMax) {
       reject(
         'too-many-waiters',
         `${waitersPerLockMax} requests already wait for '${lock}': try again later`,
@@ -250,6 +260,9 @@ function checkQueues(state: Draft, { wants }: Request): void {
           lock,
         },
       )
-  if (state.waiting >= waitersMax)
+    }
+  }
+  if (state.waiting >= waitersMax) {
     reject('too-many-waiters', `${waitersMax} requests already wait in the whole service: try again later`)
+  }
 }

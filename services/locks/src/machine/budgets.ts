@@ -49,11 +49,12 @@ export function bytesOfRequest(request: Request): number {
     estimateRowBytes(key, { ...request, tokens: wants.map(() => 0) }) +
     estimateRowBytes(ownerKey(request), key) +
     estimateTimerBytes(key, key)
-  for (const want of wants)
+  for (const want of wants) {
     bytes +=
       estimateRowBytes(want.lock, unused) +
       estimateRowBytes(holderKey(want, request), key) +
       estimateRowBytes(tokenKey(want.lock, Number.MAX_SAFE_INTEGER), 0)
+  }
   return bytes
 }
 
@@ -77,16 +78,18 @@ export function checkBytes(state: Draft, name: string, more: number, { stateByte
   const { bytesMax, bytesPerClientMax: given } = state.settings
   const isDefault = given === defaultSettings.bytesPerClientMax
   const bytesPerClientMax = isDefault ? Math.min(given, shareMemory(stateBytesMax, clientFraction)) : given
-  if (clientOf(state, name).bytes + more > bytesPerClientMax)
+  if (clientOf(state, name).bytes + more > bytesPerClientMax) {
     reject(
       'too-many-bytes',
       `'${name}' has used up its ${bytesPerClientMax} bytes (bytesPerClientMax): release some locks first`,
     )
-  if (state.bytes + more > bytesMax)
+  }
+  if (state.bytes + more > bytesMax) {
     reject(
       'too-many-bytes',
       `All clients together have used up the service's ${bytesMax} bytes (bytesMax): try again later`,
     )
+  }
 }
 
 /** Scheduled runs continue while the memory is full, one for each job. So a node (`clientOfNode`) must still get their locks. */

@@ -50,8 +50,9 @@ function ringOf(length: number): { readonly stage: Stage; readonly last: string 
   const names = Array.from({ length }, (_, place) => `s${place}`)
   const stage = stageOf(...names)
   for (const name of names) ask(stage, name, exclusive(name))
-  for (const [place, name] of names.slice(1).entries())
+  for (const [place, name] of names.slice(1).entries()) {
     ask(stage, `s${place}`, exclusive(name), { id: 'next' })
+  }
   return { stage, last: `s${length - 1}` }
 }
 
@@ -237,13 +238,14 @@ test('a deadlock is found even if sessions with very many locks stand in the que
   ask(stage, 'b', exclusive('y'), { id: 'y' })
   const locks = Array.from({ length: 900 }, (_, place) => `${place}`)
   for (const session of busy) {
-    for (let from = 0; from < locks.length; from += 60)
+    for (let from = 0; from < locks.length; from += 60) {
       ask(
         stage,
         session,
         locks.slice(from, from + 60).map((lock) => exclusive(`${session} ${lock}`)),
         { id: `${from}` },
       )
+    }
     ask(stage, session, exclusive('x'), { id: 'x' })
   }
   ask(stage, 'a', exclusive('y'), { id: 'y' })

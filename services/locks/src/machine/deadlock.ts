@@ -51,11 +51,12 @@ export function findCycle(state: Draft, ctx: LockContext, request: Request): Cyc
   const hasFullBudget = hasBudget(state, ctx, 'searched', looksMax)
   const search = new Search(state, request, hasFullBudget ? looksMax : looksMin)
   const cycle = search.cycle()
-  if (cycle === null && search.isCutShort && !hasFullBudget)
+  if (cycle === null && search.isCutShort && !hasFullBudget) {
     reject(
       'too-many-waiters',
       'Too many requests had to be checked for deadlocks at the same time: try again',
     )
+  }
   countWork(state, ctx, 'searched', search.looks)
   return cycle
 }
@@ -150,11 +151,12 @@ class Search {
       if (owners.includes(this.#own.owner)) return describe(step)
       if (owners.length > 0) visited.add(resource)
       // The request also waits for the one before it in the queue.
-      for (const wait of [...before(resource, step.wait), ...owners.flatMap(({ waits }) => [...waits])])
+      for (const wait of [...before(resource, step.wait), ...owners.flatMap(({ waits }) => [...waits])]) {
         if (!visited.has(wait)) {
           visited.add(wait)
           steps.push(...stepsOf(wait, step))
         }
+      }
     }
     return null
   }
@@ -165,15 +167,18 @@ class Search {
     // Both loops also visit requests that are found while they run.
     for (let queuesRead = 0; queuesRead < this.#found.length && !this.isCutShort; queuesRead++) {
       // Short cycles usually consist of waits for holders. So read the holders of known locks before the next queue.
-      for (; holdersRead < this.#found.length; holdersRead++)
+      for (; holdersRead < this.#found.length; holdersRead++) {
         for (const { lock } of (this.#found[holdersRead] as Wait).request.wants) this.#lookAtHolders(lock)
+      }
       const { request } = this.#found[queuesRead] as Wait
       for (const { lock } of request.wants) this.#lookAhead(lock, request.sequence)
     }
-    for (const wait of this.#found)
+    for (const wait of this.#found) {
       for (const { lock } of wait.request.wants) this.#resourceOf(lock).queue.push(wait)
-    for (const { queue } of this.#resources.values())
+    }
+    for (const { queue } of this.#resources.values()) {
       queue.sort((a, b) => a.request.sequence - b.request.sequence)
+    }
   }
 
   #add(request: Request): Wait {
@@ -253,8 +258,9 @@ class Search {
         let [first] = resource.queue;
         first !== undefined && this.#isGrantable(first);
         [first] = resource.queue
-      )
+      ) {
         this.#grant(first, changed)
+      }
     }
   }
 

@@ -81,10 +81,11 @@ function play(
 
 test('the invariants hold after every command', () => {
   let rejected = 0
-  for (let seed = 1; seed <= runs; seed++)
+  for (let seed = 1; seed <= runs; seed++) {
     rejected += play(seed, (stage, step) =>
       assertInvariants(stage.state, `seed ${seed}, step ${step}`, stage.nowMs),
     ).rejected
+  }
   ok(rejected > 0)
 })
 

@@ -38,14 +38,16 @@ export function assertInvariants(state: Seen, when: string, nowMs: number): void
   checkNobodyForgotten(state, byLock, nowMs, check)
   checkTokens(requests, state.lastToken, check)
   checkTokenTable(state, requests, check)
-  for (const { session } of requests)
+  for (const { session } of requests) {
     check(sessionOf(state, session) !== undefined, 'a request has outlived its session')
+  }
   for (const [id] of [...state.sessions, ...state.ended]) {
     const own = requests.filter(({ session }) => session === id)
     check(countRequests(state, id) === own.length, `session '${id}' has a wrong count of requests`)
   }
-  for (const [id, { expiresAtMs }] of state.sessions)
+  for (const [id, { expiresAtMs }] of state.sessions) {
     check(expiresAtMs > nowMs, `session '${id}' has outlived its lease`)
+  }
   check(
     state.waiting === requests.filter(({ tokens }) => tokens === null).length,
     'the count of waiting requests is wrong',
@@ -83,23 +85,27 @@ function checkBytes(state: Seen, check: Check): void {
   const charged = new Map<string, number>()
   const add = (client: string, bytes: number) => charged.set(client, (charged.get(client) ?? 0) + bytes)
   const clientOf = (session: string): string => sessionOf(state, session)?.client ?? ''
-  for (const [id, session] of [...state.sessions, ...state.ended])
+  for (const [id, session] of [...state.sessions, ...state.ended]) {
     add(session.client, bytesOfSession(id, session))
+  }
   for (const [, request] of state.requests) add(clientOf(request.session), bytesOfRequest(request as Request))
-  for (const [name, { delayedUntilMs, delayedFor }] of state.locks)
+  for (const [name, { delayedUntilMs, delayedFor }] of state.locks) {
     if (delayedUntilMs > 0) add(delayedFor, bytesOfDelay(name, delayedFor))
+  }
   for (const [key, named] of state.values) add(named.client, bytesOfValue(key, named))
   const total = [...charged.values()].reduce((sum, bytes) => sum + bytes, 0)
   check(state.bytes === total, `${state.bytes} bytes are charged instead of ${total}`)
-  for (const [name, bytes] of charged)
+  for (const [name, bytes] of charged) {
     check(state.clients.get(name)?.bytes === bytes, `'${name}' is not charged ${bytes} bytes`)
+  }
 }
 
 /** Checks that an exclusively held lock has one owner, and that no more permits are in use than the lock has. */
 function checkHolders(held: readonly Request[], name: string, check: Check): void {
   const alone = held.filter((request) => wantOf(request, name)?.mode === 'exclusive')
-  if (alone.length > 0)
+  if (alone.length > 0) {
     check(new Set(held.map(ownerOf)).size === 1, `several owners hold '${name}', one of them exclusively`)
+  }
   const permits = held.flatMap((request) => {
     const want = wantOf(request, name)
     return want?.mode === 'permits' ? [want] : []
@@ -139,18 +145,21 @@ function checkNobodyForgotten(
 /** Checks that the table of tokens counts exactly the present holds. */
 function checkTokenTable(state: Seen, requests: readonly Request[], check: Check): void {
   const holds = new Map<string, number>()
-  for (const { wants, tokens } of requests)
+  for (const { wants, tokens } of requests) {
     for (const [place, token] of (tokens ?? []).entries()) {
       const key = tokenKey(wants[place]?.lock as string, token)
       holds.set(key, (holds.get(key) ?? 0) + 1)
     }
+  }
   const isSame = [...holds].every(([key, count]) => state.tokens.get(key) === count)
   check(isSame && state.tokens.size === holds.size, 'the table of tokens differs from the holds')
 }
 
 /** Checks that all tokens are between 1 and the last one given. */
 function checkTokens(requests: readonly Request[], last: number, check: Check): void {
-  for (const { tokens } of requests)
-    for (const token of tokens ?? [])
+  for (const { tokens } of requests) {
+    for (const token of tokens ?? []) {
       check(token >= 1 && token <= last, `token ${token} is not between 1 and ${last}`)
+    }
+  }
 }

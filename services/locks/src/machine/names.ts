@@ -9,8 +9,9 @@ const halfOfPair = /\p{Cs}/u
 /** Returns the rule that a name breaks; `null` if it is valid. */
 export function findNameProblem(name: string, lengthMax: number): string | null {
   // A NUL separates the parts of keys in the state.
-  if (typeof name !== 'string' || name === '' || name.length > lengthMax || name.includes('\0'))
+  if (typeof name !== 'string' || name === '' || name.length > lengthMax || name.includes('\0')) {
     return `must be 1 to ${lengthMax} characters without a NUL`
+  }
   // JSON can express half of a surrogate pair, but UTF-8 cannot. So no shell could ask for such a name.
   if (halfOfPair.test(name)) return 'must not contain half of a surrogate pair'
   // Responses contain JSON objects with names as keys, and many parsers lose the key `__proto__`.

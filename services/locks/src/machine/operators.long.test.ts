@@ -55,8 +55,9 @@ test('when a service with many waiters resumes, its grants are spread over sever
   const sessions = ['a', 'b', 'c']
   const stage = stageOf(...sessions)
   stage.submit.pause({ paused: true, by })
-  for (const session of sessions)
+  for (const session of sessions) {
     for (let id = 0; id < 900; id++) ask(stage, session, exclusive(`${id}`), { id: `${id}` })
+  }
   stage.submit.pause({ paused: false, by })
   // One entry checks at most 1,000 requests. Each lock takes two checks: one request is granted, the next must wait.
   is(stage.state.holders.size, 500)
@@ -68,10 +69,11 @@ test('if a grant makes very many other grants possible, they are spread over sev
   const sessions = ['a', 'b', 'c']
   const stage = stageOf(...sessions)
   stage.submit.pause({ paused: true, by })
-  for (let place = 0; place < 1350; place++)
+  for (let place = 0; place < 1350; place++) {
     ask(stage, sessions[place % 3] as string, [shared(`${place}`), shared(`${place + 1}`)], {
       id: `${place}`,
     })
+  }
   stage.submit.pause({ paused: false, by })
   ok(stage.state.waiting > 0)
   stage.advance(1)
@@ -81,8 +83,9 @@ test('if a grant makes very many other grants possible, they are spread over sev
 test('a forced release of a lock with very many holders spares those who acquire it meanwhile', () => {
   const sessions = ['a', 'b', 'c']
   const stage = stageOf(...sessions, 'late')
-  for (const session of sessions)
+  for (const session of sessions) {
     for (let id = 0; id < 400; id++) ask(stage, session, shared('x'), { id: `${id}` })
+  }
   equal(stage.submit.forceRelease({ lock: 'x', by }), { requests: 1_200 })
   // One entry takes the lock from at most 1,000 holders.
   is(holders(stage, 'x').length, 200)
@@ -93,8 +96,9 @@ test('a forced release of a lock with very many holders spares those who acquire
 
 test('a forced release of very many permits spares those who acquire them meanwhile', () => {
   const stage = stageOf('a', 'b', 'late')
-  for (const session of ['a', 'b'])
+  for (const session of ['a', 'b']) {
     for (let id = 0; id < 600; id++) ask(stage, session, permits('s', 1, 1_200), { id: `${id}` })
+  }
   is(ask(stage, 'late', permits('s', 1, 1_200)).status, 'waiting')
   stage.submit.forceRelease({ lock: 's', by })
   equal(holders(stage, 's').at(-1), 'late')

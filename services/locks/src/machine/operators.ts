@@ -118,6 +118,7 @@ function record(
   // Operators must be able to act while the memory is full, and `auditMax` bounds the records.
   allowGrowth()
   state.audit.set(ordinal(++state.audited), { atMs, by, action, details })
-  while (state.audit.size > state.settings.auditMax)
+  while (state.audit.size > state.settings.auditMax) {
     state.audit.delete((state.audit.first() as [string, unknown])[0])
+  }
 }

@@ -60,6 +60,7 @@ export function checkName(what: string, name: string, lengthMax: number = nameLe
 /** @throws {Rejection} `bad-request`: the value is neither `null` nor a string of up to `valueLengthMax` characters */
 export function checkValue(value: string | null): void {
   if (value === null) return
-  if (typeof value !== 'string' || value.length > valueLengthMax)
+  if (typeof value !== 'string' || value.length > valueLengthMax) {
     reject('bad-request', `value must be a string of at most ${valueLengthMax} characters`)
+  }
 }

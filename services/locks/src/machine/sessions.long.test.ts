@@ -111,14 +111,16 @@ const contested = groups.filter((_, place) => place % 10 === 0)
 function crowded(): Stage {
   const stage = stageOf()
   stage.submit.$settings({ requestsPerSessionMax: 10_000 })
-  for (const id of ['a', 'b', 'c'])
+  for (const id of ['a', 'b', 'c']) {
     stage.submit.openSession({ ...open, id, client: id, ttlMs: id === 'a' ? ttlMs : 2 * ttlMs })
+  }
   for (const id of groups) {
     const wants = Array.from({ length: 60 }, (_, place) => exclusive(`${id} ${place}`))
     ask(stage, 'a', wants, { id })
   }
-  for (const session of ['b', 'c'])
+  for (const session of ['b', 'c']) {
     for (const id of contested) ask(stage, session, exclusive(`${id} 0`), { id })
+  }
   stage.takeEvents()
   stage.advance(ttlMs - 1)
   return stage
@@ -136,8 +138,9 @@ test('a session with very many locks loses them over several log entries, and ca
     () => ask(stage, 'a', exclusive('new')),
     () => stage.submit.openSession({ ...open, id: 'a', client: 'a' }),
     () => stage.submit.endSession({ session: 'a', by: 'operator' }),
-  ])
+  ]) {
     isRejected(act, 'session-ended')
+  }
   equal(holders(stage, '99 0'), ['a/99'])
 })
 
@@ -153,8 +156,9 @@ test('a replica that joins while a session is being cleared reaches the same sta
   stage.advance(0)
   const { clients, holders: held } = stage.state
   equal([clients.has('a'), held.size], [false, contested.length])
-  for (const id of contested)
+  for (const id of contested) {
     equal([holders(stage, `${id} 0`), waiters(stage, `${id} 0`)], [[`b/${id}`], [`c/${id}`]])
+  }
   assertInvariants(stage.state, 'at the end', stage.nowMs)
   stage.submit.openSession({ ...open, id: 'a', client: 'a' })
 })
@@ -162,8 +166,9 @@ test('a replica that joins while a session is being cleared reaches the same sta
 test('sessions that expire at the same moment share the work limit of a log entry', () => {
   const sessions = ['a', 'b', 'c', 'd', 'e']
   const stage = stageOf(...sessions)
-  for (const session of sessions)
+  for (const session of sessions) {
     for (let id = 0; id < 500; id++) ask(stage, session, exclusive(`${session}${id}`), { id: `${id}` })
+  }
   stage.advance(ttlMs - 1)
   stage.tick()
   // One entry releases at most 1,000 of the 2,500 locks.
@@ -209,8 +214,9 @@ test('the configuration limits how long a lease can be', () => {
   const { ttlMsMin, ttlMsMax } = stage.state.settings
   is(stage.submit.openSession({ ...open, id: 'a', ttlMs: 1 }).ttlMs, ttlMsMin)
   is(stage.submit.openSession({ ...open, id: 'b', ttlMs: 1e12 }).ttlMs, ttlMsMax)
-  for (const wrong of [Number.NaN, -1, Number.POSITIVE_INFINITY])
+  for (const wrong of [Number.NaN, -1, Number.POSITIVE_INFINITY]) {
     isRejected(() => stage.submit.openSession({ ...open, id: 'c', ttlMs: wrong }), 'bad-request')
+  }
 })
 
 test('a client that opens its session again gets the same one, but another client is refused', () => {

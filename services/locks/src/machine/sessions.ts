@@ -52,11 +52,13 @@ export function openSession(state: Draft, input: OpenSessionInput, ctx: LockCont
   if (input.application != null) checkName('application', input.application, applicationLengthMax)
   if (input.isExact) checkDurations(state, input)
   const before = state.sessions.get(id)
-  if (state.ended.has(id) || (before !== undefined && isExpired(state, id, ctx)))
+  if (state.ended.has(id) || (before !== undefined && isExpired(state, id, ctx))) {
     reject('session-ended', `The session '${id}' has ended: open one with another id`)
+  }
   if (before?.client === client) return leaseOf(before)
-  if (before !== undefined)
+  if (before !== undefined) {
     reject('session-exists', `Another client has a session '${id}': choose another id`)
+  }
   const session = makeSession(state, input, ctx)
   checkRoom(state, id, session, ctx)
   allowNodeGrowth(client, ctx)
@@ -74,12 +76,14 @@ export function openSession(state: Draft, input: OpenSessionInput, ctx: LockCont
  * session still expires only at the end of its TTL, so that its holders have time to stop.
  */
 export function keepAlive(state: Draft, ids: readonly string[], ctx: LockContext): (SessionLease | null)[] {
-  if (ids.length > renewalsMax)
+  if (ids.length > renewalsMax) {
     reject('bad-request', `One command can renew at most ${renewalsMax} sessions (got ${ids.length})`)
+  }
   return ids.map((id) => {
     const session = state.sessions.get(id)
-    if (session === undefined || isExpired(state, id, ctx) || session.revision < ctx.firstRevision)
+    if (session === undefined || isExpired(state, id, ctx) || session.revision < ctx.firstRevision) {
       return null
+    }
     const ttlMs = session.hasDefaultTtl ? permittedTtlMs(state, ctx.leaseMs) : session.ttlMs
     // The client relies on the time that it was granted, even if the default has become shorter since.
     const kept = { ...session, ttlMs, expiresAtMs: Math.max(session.expiresAtMs, ctx.now + ttlMs) }
@@ -143,8 +147,9 @@ export function revoke(
   const record = sessions.get(session) as Session
   sessions.set(session, { ...record, losses: record.losses + 1 })
   unhold(state, request)
-  if (lockDelayMs > 0)
+  if (lockDelayMs > 0) {
     for (const lock of locksOf(request)) delayLock(state, ctx, lock, ctx.now + lockDelayMs, record.client)
+  }
   ctx.emit({ type: 'lost', session, id, reason })
 }
 
@@ -156,20 +161,24 @@ function checkDurations({ settings }: Draft, { ttlMs, lockDelayMs }: OpenSession
   for (const [field, ms, least, most, setting] of [
     ['ttlMs', ttlMs, settings.ttlMsMin, settings.ttlMsMax, 'ttlMsMin and ttlMsMax'],
     ['lockDelayMs', lockDelayMs, 0, settings.lockDelayMsMax, 'lockDelayMsMax'],
-  ] as const)
-    if (ms !== null && (ms < least || ms > most))
+  ] as const) {
+    if (ms !== null && (ms < least || ms > most)) {
       reject(
         'bad-request',
         `${field} must be from ${least} to ${most} (got ${ms}). Operators can change this with ${setting}`,
       )
+    }
+  }
 }
 
 function makeSession(state: Draft, input: OpenSessionInput, ctx: LockContext): Session {
   const { client, application = null, lockDelayMs } = input
   const ttlMs = input.ttlMs === null ? ctx.leaseMs : input.ttlMs
-  for (const each of [ttlMs, lockDelayMs])
-    if (!Number.isFinite(each) || each < 0)
+  for (const each of [ttlMs, lockDelayMs]) {
+    if (!Number.isFinite(each) || each < 0) {
       reject('bad-request', `ttlMs and lockDelayMs must be numbers of at least 0 (got ${each})`)
+    }
+  }
   const lease = permittedTtlMs(state, ttlMs)
   return {
     client,
@@ -188,10 +197,12 @@ function checkRoom(state: Draft, id: string, session: Session, ctx: LockContext)
   const { client } = session
   const { sessions, settings } = state
   const { sessionsMax, sessionsPerClientMax } = settings
-  if (sessions.size >= sessionsMax)
+  if (sessions.size >= sessionsMax) {
     reject('too-many-sessions', `There are already ${sessionsMax} sessions (sessionsMax): try again later`)
-  if (clientOf(state, client).sessions >= sessionsPerClientMax)
+  }
+  if (clientOf(state, client).sessions >= sessionsPerClientMax) {
     reject('too-many-sessions', `'${client}' already has ${sessionsPerClientMax} sessions: close some first`)
+  }
   checkBytes(state, client, bytesOfSession(id, session), ctx)
 }
 

@@ -40,8 +40,9 @@ export function* requestsOfOwner(
   { owners, requests }: Draft,
   { session, owner }: Pick<Request, 'session' | 'owner'>,
 ): Iterable<Request> {
-  for (const [, key] of owners.prefix(ownerKey({ session, owner, id: '' })))
+  for (const [, key] of owners.prefix(ownerKey({ session, owner, id: '' }))) {
     yield requests.get(key) as Request
+  }
 }
 
 /**

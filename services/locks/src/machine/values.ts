@@ -37,8 +37,9 @@ export interface SetValueInput extends ProclaimInput {
 export function setValue(state: Draft, input: SetValueInput, ctx: LockContext): void {
   const { lock, name, value } = input
   const request = requireHold(state, input, ctx)
-  if (!request.wants.some((want) => want.lock === lock))
+  if (!request.wants.some((want) => want.lock === lock)) {
     reject('not-holder', `The request does not hold '${lock}'`)
+  }
   checkName('name', name, idLengthMax)
   checkValue(value)
   forgetValue(state, lock, name)
@@ -50,8 +51,9 @@ export function setValue(state: Draft, input: SetValueInput, ctx: LockContext): 
 
 function putValue(state: Draft, lock: string, name: string, named: NamedValue, ctx: LockContext): void {
   const record = lockOf(state, lock)
-  if (record.values >= valuesMax)
+  if (record.values >= valuesMax) {
     reject('too-many-values', `'${lock}' already has ${valuesMax} values: delete one first`)
+  }
   const key = valueKey(lock, name)
   const bytes = bytesOfValue(key, named)
   checkBytes(state, named.client, bytes, ctx)
@@ -75,7 +77,8 @@ function requireHold(state: Draft, name: ProclaimInput, ctx: LockContext): Reque
   checkSession(state, session, ctx)
   checkGeneration(state, name)
   const request = state.requests.get(requestKey(session, id))
-  if (request === undefined || request.tokens === null)
+  if (request === undefined || request.tokens === null) {
     return reject('not-holder', 'The request holds no locks, or has lost them')
+  }
   return request
 }

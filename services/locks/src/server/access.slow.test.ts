@@ -47,13 +47,15 @@ test('a client can use only its own sessions, and an operator can end any sessio
     release: { session, id: 'x' },
     closeSession: { session },
   })
-  for (const person of ['annie', 'olga'])
+  for (const person of ['annie', 'olga']) {
     for (const [name, input] of uses) {
       const refused = await nodes.submit(name, input, by(person))
       equal([refused.status, refused.body.error.code], [403, 'forbidden'], name)
     }
-  for (const [name, input] of uses.slice(0, -1))
+  }
+  for (const [name, input] of uses.slice(0, -1)) {
     is((await nodes.submit(name, input, by('ann'))).status, 200, name)
+  }
   is((await nodes.query('session', { session }, by('ron'))).status, 200)
   is((await nodes.submit('endSession', { session }, by('olga'))).status, 200)
 })

@@ -83,7 +83,7 @@ test('a node gets no lock if the signal fires while it opens its session', async
 for (const [what, isApplied] of [
   ['answered', true],
   ['applied', false],
-] as const)
+] as const) {
   test(`a node stops waiting for a lock if its session expires before its request is ${what}`, async ({
     nodes,
   }) => {
@@ -103,6 +103,7 @@ for (const [what, isApplied] of [
     const waiting = lockHolder(asReplica(cutOff), ttlMs)('g', 'test')
     match((await waiting.catch((error) => error)).message, 'cut off')
   })
+}
 
 test('a node stops waiting for a lock if its session expires while the node is paused', async ({ nodes }) => {
   await nodes.acquire(await nodes.openSession(), 'j')

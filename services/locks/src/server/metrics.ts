@@ -32,8 +32,9 @@ export function measure(node: LockNode): void {
   })
   node.defer(
     node.replica.history.follow(({ entries }) => {
-      for (const { events } of entries)
+      for (const { events } of entries) {
         for (const event of events) if ((event as LockEvent).type === 'granted') grants.inc()
+      }
     }),
   )
 }

@@ -7,14 +7,17 @@ const identities = ['user', 'user:eve', 'user:eve:x', 'user:eve%3Ax', 'user:eve:
 )
 
 test('a session belongs to one identity, even if the name of another one starts alike', () => {
-  for (const owner of identities)
+  for (const owner of identities) {
     for (const id of ['a', 'x:a', 'eve:a']) {
       const session = sessionName(owner, id)
       checkOwner(owner, session)
-      for (const other of identities)
-        if (other !== owner)
+      for (const other of identities) {
+        if (other !== owner) {
           throws(() => checkOwner(other, session), /not a session/, `${other.name} ${session}`)
+        }
+      }
     }
+  }
 })
 
 test.run()

@@ -249,11 +249,12 @@ async function remove(client: ClusterClient, nodeid: number, killJobs: boolean, 
     io.signal.throwIfAborted()
     const step = await findRemovalStep(client, nodeid, before.node === nodeid, io)
     if (step === null) return removal
-    if (performance.now() > endMs)
+    if (performance.now() > endMs) {
       throw new CliError(
         1,
         `Node ${nodeid} has lost its vote, but its host has not confirmed that it has left. There, see "journalctl --unit='quorate*'"`,
       )
+    }
     say(step)
   }
 }

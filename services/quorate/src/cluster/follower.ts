@@ -38,8 +38,9 @@ export async function followRoster(
       problem = ''
     } catch (error) {
       const { message } = error as Error
-      if (message !== problem && !signal.aborted)
+      if (message !== problem && !signal.aborted) {
         options.log.warn(`This host cannot update its node list, and keeps trying: ${message}`)
+      }
       problem = message
     }
     await pause(problem === '' ? intervalMs : retryMs, { signal })

@@ -77,18 +77,20 @@ export async function adoptJobUsers(offered: string, say: (line: string) => void
 
 /** @throws {CliError} somebody has configured Corosync, or the service has data */
 export async function checkUnused({ conf, key, storage }: HostPaths = hostPaths): Promise<void> {
-  if (await isEdited(conf, 'corosync'))
+  if (await isEdited(conf, 'corosync')) {
     throw new CliError(
       1,
       `${conf} was not written by "quorate cluster", which therefore does not touch it. If this host is part of a ` +
         'cluster, Quorate already runs on it: see "quorate status". Otherwise, move the file away',
     )
+  }
   if (existsSync(key)) throw new CliError(1, `${key} is the key of another cluster. Move it away`)
-  if (hasData(storage))
+  if (hasData(storage)) {
     throw new CliError(
       1,
       `${storage} contains the data of another group. Stop the service, and move everything in this directory away`,
     )
+  }
 }
 
 /** @throws {UsageError} Corosync cannot use the name */
@@ -124,8 +126,9 @@ export async function chooseAddresses(
   const guessed = links.length > 0 ? await Promise.all(links.map(findSource)) : ipv4.length > 0 ? ipv4 : own
   const chosen = given.length > 0 ? given : guessed
   const count = links.length || given.length || 1
-  if (count === chosen.length && count === own.filter((address) => chosen.includes(address)).length)
+  if (count === chosen.length && count === own.filter((address) => chosen.includes(address)).length) {
     return chosen
+  }
   const like = links.length === 0 ? '' : `, like ${links.join(' and ')}`
   const got = given.length === 0 ? '' : ` (got ${given.join(' and ')})`
   const choices = `This host has: ${own.join(', ') || 'no address'}.`
@@ -173,8 +176,9 @@ const makeInvitationsFolder = (): Promise<string> =>
 export async function writeInvitation(token: JoinToken, expiresAtMs: number): Promise<void> {
   const { invitations: folder, conf, key, jobUsers } = hostPaths
   await makeInvitationsFolder()
-  for (const path of readdirSync(folder).map((name) => join(folder, name)))
+  for (const path of readdirSync(folder).map((name) => join(folder, name))) {
     if (path.endsWith('.json') && readInvitation(path) === null) rmSync(path, { force: true })
+  }
   const files = {
     conf: readFileSync(conf, 'utf8'),
     key: readFileSync(key, 'base64'),

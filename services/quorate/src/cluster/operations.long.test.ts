@@ -80,11 +80,13 @@ test('a token gives the key to one host, until it expires, and the key never ent
   await using node = await open()
   const { token, fetch, join } = await node.invite()
   for (const _ of [1, 2]) equal(unseal(token, (await fetch('b')).sealed), files)
-  for (const response of [await fetch('c'), await join('c', '10.0.0.3')])
+  for (const response of [await fetch('c'), await join('c', '10.0.0.3')]) {
     is(response.error.code, 'token-used')
+  }
   const expired = await node.invite(Date.now() - 1)
-  for (const response of [await expired.fetch('c'), await expired.join('c', '10.0.0.3')])
+  for (const response of [await expired.fetch('c'), await expired.join('c', '10.0.0.3')]) {
     is(response.error.code, 'unknown-token')
+  }
   const { sealed } = await fetch('b')
   throws(() => unseal(expired.token, sealed))
   throws(() => unseal({ ...token, secret: proveToken(token) }, sealed))
@@ -139,8 +141,9 @@ test('an operator lists the valid tokens, and a revoked one never works again', 
   for (const each of [unused, fetched, joined]) {
     for (const _ of [1, 2]) is((await token('revoke', each.id)).code, 0)
     await each.register()
-    for (const response of [await each.fetch('c'), await each.join('b', '10.0.0.2')])
+    for (const response of [await each.fetch('c'), await each.join('b', '10.0.0.2')]) {
       is(response.error?.code, 'unknown-token')
+    }
   }
   equal((await token('ls', '--json')).out, ['[]'])
   equal([(await token('revoke', '0'.repeat(12))).code, (await token('revoke', '../x')).code], [3, 2])
@@ -161,10 +164,12 @@ test('hosts join one at a time, after all nodes list them, and never get an id t
   match((await c.join('c', '10.0.0.3')).waitingFor, /^node 2, which is joining/)
   node.listed.push({ nodeid: 2, name: 'b', addresses: { 0: '10.0.0.2' } })
   const changes = { added: [{ nodeid: 2, name: 'b', addresses: ['10.0.0.2'] }], removed: [] }
-  for (const each of [b, b, await node.invite()])
+  for (const each of [b, b, await node.invite()]) {
     equal(await each.join('b', '10.0.0.2'), { status: 200, node: 2, changes })
-  for (const addresses of [['10.0.0.2'], ['10.0.0.1'], ['::3'], ['10.0.0.3', '10.0.1.3']])
+  }
+  for (const addresses of [['10.0.0.2'], ['10.0.0.1'], ['::3'], ['10.0.0.3', '10.0.1.3']]) {
     is((await c.join('c', ...addresses)).error.code, 'conflict')
+  }
   is((await b.join('b', '10.0.0.9')).error.code, 'conflict')
 
   for (const _ of [1, 2]) equal(await node.request('remove', { node: 2 }), { status: 200, voters: [1] })
@@ -192,8 +197,9 @@ test('only nodes get the roster, and a joining host trusts only the authority th
       new AbortController().signal,
     )
   await waitUntil(async () => (await ask(derivePeerToken(key))).length === 1)
-  for (const token of ['secret', derivePeerToken('other')])
+  for (const token of ['secret', derivePeerToken('other')]) {
     match(`${await ask(token).catch(String)}`, /Only nodes of the cluster/)
+  }
   const url = new URL(`https://127.0.0.1:${port}`)
   is(await fetchCa(url, createToken(clusterId, ca)), ca)
   const rejection = await fetchCa(url, createToken(clusterId, 'other')).catch(({ message }) => message)
@@ -204,8 +210,9 @@ test('a group ignores the roster of another one, as after the restore of a backu
   await using old = await open()
   await using restored = await open()
   await (await old.invite()).join('b', '10.0.0.2')
-  for (const [key, record] of old.replica.metadata.records)
+  for (const [key, record] of old.replica.metadata.records) {
     await restored.replica.metadata.update(key, () => record)
+  }
   equal([readRoster(old.service).added.length, readRoster(restored.service).added.length], [1, 0])
 })
 

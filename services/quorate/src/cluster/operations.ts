@@ -210,12 +210,13 @@ export const commands = {
       await node.barrier()
       const roster = readRoster(node)
       const listed = applyChanges(listEntries(node), roster).map((each) => each.nodeid)
-      if (![...listed, ...roster.removed].includes(nodeid))
+      if (![...listed, ...roster.removed].includes(nodeid)) {
         throw new RequestError(
           404,
           'no-such-node',
           `There is no node ${nodeid}. The cluster has the nodes ${listed.join(', ')}`,
         )
+      }
       if (!roster.removed.includes(nodeid)) {
         const { otherGroups } = node
         if (otherGroups === null) return { waitingFor: 'the other services to report their voters' }

@@ -91,10 +91,15 @@ export function findEntry(
   const links = entries[0]?.addresses ?? []
   const suits = (address: string, link: number): boolean =>
     [0, isIP(address)].includes(isIP(links[link] ?? ''))
-  if (addresses.length !== links.length || !addresses.every(suits) || new Set(addresses).size < links.length)
+  if (
+    addresses.length !== links.length ||
+    !addresses.every(suits) ||
+    new Set(addresses).size < links.length
+  ) {
     throw conflict(
       `A host needs one address for each link, like ${links.join(' and ')} (got ${addresses.join(' and ')}). Give them with --address`,
     )
+  }
   const found = entries.find(
     (each) => each.name === name || each.addresses.some((it) => addresses.includes(it)),
   )
@@ -140,8 +145,9 @@ export function addClaim(roster: Roster, { token, host, node }: Claim): Roster {
   const old = roster.tokens.find((each) => each.token === token)
   if (old === undefined || old.isRevoked) throw unknownToken()
   const bound = { ...old, host: old.host ?? host, node: old.node ?? node }
-  if (bound.host !== host || (node !== null && bound.node !== node))
+  if (bound.host !== host || (node !== null && bound.node !== node)) {
     throw new RequestError(403, 'token-used', `Another host has used this join token. ${getAnother}`)
+  }
   return bound.host === old.host && bound.node === old.node ? roster : replaceToken(roster, bound)
 }
 

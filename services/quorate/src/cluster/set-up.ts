@@ -99,14 +99,15 @@ export async function init(
     clusterId = randomBytes(4).toString('hex')
     const entry = { nodeid: 1, name: readHostName(), addresses: await chooseAddresses(given) }
     replaceFile(hostPaths.conf, formatFirstConf(clusterId, entry, tokenMs), 0o644)
-  } else if (backup !== undefined && hasData())
+  } else if (backup !== undefined && hasData()) {
     throw new CliError(
       1,
       'This host already has the data of a cluster, so nothing was restored. To complete an interrupted command, repeat it without --from-backup',
     )
-  else if (!lacksKey) io.problem('This host is part of a cluster already, and keeps its configuration')
-  if (lacksKey && `${listValues(readFileSync(hostPaths.conf, 'utf8'), /name/)}` !== readHostName())
+  } else if (!lacksKey) io.problem('This host is part of a cluster already, and keeps its configuration')
+  if (lacksKey && `${listValues(readFileSync(hostPaths.conf, 'utf8'), /name/)}` !== readHostName()) {
     throw new CliError(1, 'This host lacks the key of its cluster. Run "quorate cluster join" again')
+  }
   if (backup !== undefined) await restoreFirstNode(backup.stored, lacksKey, io)
   if (lacksKey) replaceFile(hostPaths.key, randomBytes(256), 0o400)
   io.problem('Starting Corosync and Quorate ...')
@@ -141,11 +142,12 @@ export async function join({ url, token, addresses: given, ca }: JoinOptions, io
   await checkHost()
   const ownId = readOwnClusterId()
   if (ownId === null) await checkUnused()
-  else if (ownId !== token.clusterId)
+  else if (ownId !== token.clusterId) {
     throw new CliError(
       1,
       plain(`This host is part of another cluster. First run "quorate cluster remove ${readHostName()}"`),
     )
+  }
   const name = readHostName()
   const caPem = await whileWaiting(io, url.origin, fetchCa(url, token))
   await using inviter = new ClusterClient({
@@ -194,11 +196,12 @@ export async function join({ url, token, addresses: given, ca }: JoinOptions, io
 export async function createJoinToken(io: Io): Promise<SetUpResult> {
   await checkHost()
   const clusterId = readOwnClusterId()
-  if (clusterId === null)
+  if (clusterId === null) {
     throw new CliError(
       1,
       `"quorate cluster" does not manage ${hostPaths.conf}. Run this command on a host of the cluster`,
     )
+  }
   await using client = connectLocally(io)
   return await invite(client, clusterId, io)
 }
@@ -218,8 +221,9 @@ export async function repeatWhileWaiting<Done extends object>(
     })
     if (!('waitingFor' in result)) return result
     const { waitingFor } = result
-    if (namesOwnRun(waitingFor))
+    if (namesOwnRun(waitingFor)) {
       throw new CliError(1, plain(`This command would wait for its own job: ${waitingFor}. Add --kill-jobs`))
+    }
     say(waitingFor)
     await pause(pauseMs, { signal: io.signal })
   }
@@ -269,8 +273,9 @@ async function untilReady(client: ClusterClient, io: Io): Promise<void> {
       io.progress?.(plain(own.problems[0]?.message ?? ''))
       endMs = performance.now() + progressTimeoutMs
     } else if (performance.now() > sayFromMs) say(`Waiting for this node. ${explainOutage(status)}`)
-    if (performance.now() > endMs)
+    if (performance.now() > endMs) {
       throw new CliError(1, plain(`${explainOutage(status)}. Then repeat this command`))
+    }
     await pause(lookMs, { signal: io.signal })
     io.signal.throwIfAborted()
   }
@@ -281,8 +286,9 @@ function explainOutage(status: Status | null): string {
     const { message, hint } = findServiceProblem('quorate') ?? unresponsive('quorate')
     return `${message}. ${hint}`
   }
-  if (status.ring?.nodeids.length === 1)
+  if (status.ring?.nodeids.length === 1) {
     return 'Corosync reaches no other host. Allow port 5405, UDP and TCP, between all hosts'
+  }
   return status.standing.message
 }
 
@@ -305,15 +311,17 @@ async function invite(client: ClusterClient, clusterId: string, { signal }: Io):
   const ca: string = resultOf(await client.nodes.ask(() => ({ method: 'GET', path: '/tls/ca' })))
   const status = await client.status()
   const url = findOwn(status)?.url
-  if (!url)
+  if (!url) {
     throw new CliError(
       1,
       'Other hosts cannot reach this node. See QUORATE_HOST in /etc/default/quorate, and "journalctl --unit=quorate"',
     )
+  }
   const { hostname, port } = new URL(url)
   // Root pastes the address into a shell, and a URL from the service may contain `;` or `$(`.
-  if (!hostPattern.test(hostname))
+  if (!hostPattern.test(hostname)) {
     throw new CliError(1, plain(`The URL of this node has no valid host name (got ${url})`))
+  }
   const token = createToken(clusterId, ca)
   const expiresAtMs = Date.now() + tokenTtlMs
   await writeInvitation(token, expiresAtMs)

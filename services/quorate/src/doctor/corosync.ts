@@ -38,8 +38,9 @@ const asRoot = 'Run this command as root'
 
 export async function checkCorosync(signal: AbortSignal): Promise<Verdicts> {
   const program = await runTool('corosync', ['-v'], { signal })
-  if (program.end !== 'succeeded')
+  if (program.end !== 'succeeded') {
     return { corosync: failed(readReason(program), 'Install it: apt install corosync') }
+  }
   const { isSetUp, ...files } = await checkFiles(signal)
   const corosync = judgeVersion(program.output)
   return { corosync, ...files, ...(await checkDaemon(isSetUp, signal)) }
@@ -90,12 +91,13 @@ async function checkDaemon(isSetUp: boolean, signal: AbortSignal): Promise<Verdi
     const [problem = '', fix = ''] = `${error.hint}`.split(/\.(?: |$)/)
     return only(failed(problem, fix))
   }
-  if (pid === undefined)
+  if (pid === undefined) {
     return only(
       isSetUp
         ? failed('Corosync does not run', `Run "systemctl start corosync". If that fails, ${log}`)
         : ok('Corosync does not run yet. "quorate cluster" starts it'),
     )
+  }
   const result = await askDaemon({ signal })
   const unknown =
     result.end === 'succeeded'
@@ -130,7 +132,7 @@ async function checkFiles(signal: AbortSignal): Promise<Files> {
   const nodes = listValues(conf, /nodeid/).length
   // Debian's own file has no key, and one node at 127.0.0.1.
   const isLocal = nodes <= 1 && listValues(conf, /ring\d_addr/).every((address) => address.startsWith('127.'))
-  if (isLocal && !existsSync(hostPaths.key))
+  if (isLocal && !existsSync(hostPaths.key)) {
     return {
       isSetUp: false,
       configuration: warning(
@@ -139,6 +141,7 @@ async function checkFiles(signal: AbortSignal): Promise<Files> {
       ),
       encryption: skipped('This needs a cluster'),
     }
+  }
   return { isSetUp: true, configuration: await checkConf(nodes, signal), encryption: checkEncryption(conf) }
 }
 
@@ -148,11 +151,12 @@ async function checkConf(nodes: number, signal: AbortSignal): Promise<Verdict> {
   const lists = `${conf} lists ${nodes} ${nodes === 1 ? 'node' : 'nodes'}`
   const listed = await readNodeList()
   const { foreign = ['any of the listed addresses'] } = findOwnEntry(listed) ?? {}
-  if (listed.length > 0 && foreign.length > 0)
+  if (listed.length > 0 && foreign.length > 0) {
     return failed(
       `${lists}, but this host does not have ${foreign.join(' or ')}. It has ${listAddresses().join(', ') || 'none'}`,
       'Restore the address, or bring its interface up. To keep a new address, run "quorate cluster remove" for this host on another one, and join again',
     )
+  }
   if (process.getuid?.() !== 0) return skipped(`${lists}, but only root can test the file`, asRoot)
   const test = await runTool('corosync', ['-t'], { signal })
   if (test.end === 'succeeded') return ok(`${lists}, and Corosync accepts it`)
@@ -167,13 +171,15 @@ async function checkConf(nodes: number, signal: AbortSignal): Promise<Verdict> {
 function checkEncryption(conf: string): Verdict {
   const { key } = hostPaths
   const mode = statSync(key, { throwIfNoEntry: false })?.mode
-  if (mode === undefined)
+  if (mode === undefined) {
     return failed(
       `${key} is missing, so the service of the Debian package does not start`,
       'Copy it from another host. If no host has one, run "corosync-keygen" on one of them',
     )
-  if ((mode & 0o006) !== 0)
+  }
+  if ((mode & 0o006) !== 0) {
     return failed(`All users of this host can use ${key}, and so pose as a node`, `Run "chmod 400 ${key}"`)
+  }
   const [cipher = listValues(conf, /secauth/).includes('on') ? 'aes256' : 'none'] = listValues(
     conf,
     /crypto_cipher/,
@@ -193,11 +199,12 @@ const isRefused = ({ output }: ToolRun): boolean => output.includes('CS_ERR_ACCE
 function judgeDaemon(result: ToolRun): Verdict {
   if (result.end === 'succeeded' || isRefused(result)) return ok('Corosync runs, and responds')
   if (result.end === 'missing') return skipped(result.output)
-  if (result.end === 'hung')
+  if (result.end === 'hung') {
     return failed(
       `Corosync runs, but has not responded in ${checkTimeoutMs / 1000} s`,
       `Check the load of this host, and ${log}. If this lasts, ${hungCorosyncHint}`,
     )
+  }
   return failed(`Corosync cannot be used: ${readReason(result)}`, `Check the room in /dev/shm, and ${log}`)
 }
 
@@ -206,11 +213,13 @@ async function checkAccess(own: ToolRun, signal: AbortSignal): Promise<Verdict> 
   const ownAccess = `Corosync ${isRefused(own) ? 'does not admit' : 'admits'} this user`
   const user = await runTool('id', [serviceUser], { signal })
   const [, uid, gid] = (/^uid=(\d+)\S* gid=(\d+)/.exec(user.output) ?? []).map(Number)
-  if (uid === undefined || gid === undefined)
+  if (uid === undefined || gid === undefined) {
     return skipped(`${ownAccess}. The user ${serviceUser} of the Debian package does not exist`)
+  }
   const ownUid = process.getuid?.()
-  if (ownUid !== 0 && ownUid !== uid)
+  if (ownUid !== 0 && ownUid !== uid) {
     return skipped(`${ownAccess}. Only root can try the user ${serviceUser}`, asRoot)
+  }
   const result = ownUid === uid ? own : await askDaemon({ signal, uid, gid })
   if (result.end === 'succeeded') return checkAdmissions(signal)
   return failed(

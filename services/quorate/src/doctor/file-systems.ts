@@ -21,8 +21,9 @@ export async function checkSharedMemory(): Promise<Verdict> {
     const enlarge = `Delete files there, or enlarge it: mount -o remount,size=SIZE ${shm}`
     const hint = leftovers.length > 0 ? `${clean}. If that is not enough: ${enlarge}` : enlarge
     // A tmpfs without a limit reports no blocks.
-    if (blocks > 0 && bavail * bsize < shmFreeBytesMin)
+    if (blocks > 0 && bavail * bsize < shmFreeBytesMin) {
       return failed(`${room}, which is too little for new connections to Corosync`, hint)
+    }
     if (bavail < 0.2 * blocks) return warning(`${room}, which is less than 20 %`, hint)
     return leftovers.length > 0 ? warning(`${room}, but contains leftover qb-* files`, clean) : ok(room)
   } catch (error) {
@@ -77,10 +78,12 @@ export async function checkDisk(storage: string): Promise<Verdict> {
     return await Promise.race([findExisting(storage).then(measureDisk), hung])
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException
-    if (code === 'EACCES' || code === 'EPERM')
+    if (code === 'EACCES' || code === 'EPERM') {
       return skipped(`This user cannot write to ${storage}`, 'Run this command as root')
-    if (code === 'ENOTSUP')
+    }
+    if (code === 'ENOTSUP') {
       return skipped(`The file system of ${storage} has no nameless files to try it with`)
+    }
     return failed(
       `Cannot write to ${storage}: ${message}`,
       'Check the path, the room on the disk, and the log of the kernel',
@@ -99,13 +102,15 @@ const findExisting = (path: string): Promise<string> =>
 async function measureDisk(folder: string): Promise<Verdict> {
   const { type, bavail, bsize } = await statfs(folder)
   // Root may still be able to write, into the blocks that are reserved for it.
-  if (bavail * bsize < diskFreeBytesMin)
+  if (bavail * bsize < diskFreeBytesMin) {
     return failed(
       `The disk of ${folder} is full: ${formatBytes(bavail * bsize)} are free`,
       'Delete files there, or enlarge it',
     )
-  if (type === tmpfsType)
+  }
+  if (type === tmpfsType) {
     return warning(`${folder} is in RAM, so its data does not survive a reboot`, 'Put the storage on a disk')
+  }
   const times = (await timeSyncs(folder)).sort((a, b) => a - b)
   const medianMs = times[times.length >> 1] ?? 0
   const slowestMs = times.at(-1) ?? 0

@@ -56,9 +56,11 @@ export function runTool(program: string, args: readonly string[], options: ToolO
       if (error === null) resolve({ end: 'succeeded', output })
       else if (options.signal.aborted) reject(error)
       else if (error.code === 'ENOENT') resolve({ end: 'missing', output: `${program} is not installed` })
-      else if (error.killed)
+      else if (error.killed) {
         resolve({ end: 'hung', output: `${program} has not finished in ${checkTimeoutMs / 1000} s` })
-      else resolve({ end: 'failed', output: output || error.message.trim() })
+      } else {
+        resolve({ end: 'failed', output: output || error.message.trim() })
+      }
     })
   })
 }

@@ -68,8 +68,9 @@ const quorumRisks = ['fixed-voters', 'no-tolerance', 'qdevice-disabled']
 
 function judgeQuorum({ node, quorum, voters, problems }: Status): Verdict {
   const outage = problems.find((each) => each.node === node && each.isCritical)
-  if (!quorum)
+  if (!quorum) {
     return failed(outage?.message ?? `Node ${node} has no majority`, outage?.hint ?? 'See "quorate status"')
+  }
   const risk = problems.find(({ code }) => quorumRisks.includes(code))
   if (risk !== undefined) return warning(risk.message, risk.hint)
   return ok(`The group has a quorum. Voters: ${voters.nodeids.join(', ')}; policy: ${voters.policy}`)

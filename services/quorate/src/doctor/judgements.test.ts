@@ -13,8 +13,9 @@ test('a Corosync before 3.1.6 fails, and an unknown version is a warning', () =>
     judgeVersion(`Corosync Cluster Engine, version '${version}'`).result
 
   for (const version of ['2.4.6', '3.0.10', '3.1.5', '3.1.5.12-abcd']) is(check(version), 'failed', version)
-  for (const version of ['3.1.6', '3.1.6-dirty', '3.1.10', '3.2.0', '10.0.0'])
+  for (const version of ['3.1.6', '3.1.6-dirty', '3.1.10', '3.2.0', '10.0.0']) {
     is(check(version), 'ok', version)
+  }
   is(check('UNKNOWN'), 'warning')
 })
 

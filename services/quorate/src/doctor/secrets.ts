@@ -16,12 +16,14 @@ export function checkSecrets(storage: string): Verdict {
     ...directories.map((each) => join(each, 'storage')),
   ])
   const exposed = [...paths].filter(isExposed)
-  if (exposed.length > 0)
+  if (exposed.length > 0) {
     return warning(
       `Every user and job of this host has access to ${exposed.join(', ')}`,
       `Run "${quote(['chmod', 'o=', ...exposed])}", and replace the secrets in there. A service that reads a key needs access through the file's group`,
     )
-  if (process.getuid?.() !== 0)
+  }
+  if (process.getuid?.() !== 0) {
     return skipped('Only root can find the keys that the settings name', 'Run this command as root')
+  }
   return ok('Settings, keys and data are closed to other users')
 }

@@ -23,8 +23,9 @@ export async function checkServices(
   const isRoot = process.getuid?.() === 0
   const checked = isRoot ? await Promise.all(installed.map(askService)) : []
   const verdicts = own === null ? {} : await checkAbsent(client, signal)
-  for (const { name } of installed)
+  for (const { name } of installed) {
     verdicts[`service ${name}`] = judge(checked.find((each) => each.name === name))
+  }
   const all = [{ name: 'quorate', status: own }, ...checked]
   const fenced = all.filter(({ status }) => status?.voters.policy === 'votequorum').map(({ name }) => name)
   const silent = checked.filter(({ status }) => status === null).map(({ name }) => name)
@@ -36,12 +37,13 @@ async function checkAbsent(client: ClusterClient, signal: AbortSignal): Promise<
     if (error instanceof ServiceError) return error
     throw error
   })
-  if (absent === null || absent instanceof ServiceError)
+  if (absent === null || absent instanceof ServiceError) {
     return {
       services: skipped(
         `The services of other hosts are unknown: ${absent?.message ?? 'some have not reported'}`,
       ),
     }
+  }
   return Object.fromEntries(
     absent.map((each) => {
       const { message, hint } = describeAbsence(each)

@@ -42,8 +42,9 @@ const comparable = (before: JobInfo | undefined, wanted: FileJob | undefined): F
 function inOrder(specs: ReadonlyMap<string, JobSpec>): Set<string> {
   const ordered = new Set<string>()
   const visit = (name: string, path: readonly string[]): void => {
-    if (path.includes(name))
+    if (path.includes(name)) {
       throw new CliError(1, `'${name}' would run after itself: ${[...path, name].join(' after ')}`)
+    }
     const { after } = specs.get(name) ?? {}
     if (after !== undefined && specs.has(after)) visit(after, [...path, name])
     ordered.add(name)
@@ -123,8 +124,9 @@ export async function checkChanges(
     links.set(job, spec?.after)
     for (const { setting, growth, room } of uses.get(job) ?? []) {
       const sum = (added.get(setting) ?? 0) + growth
-      if (growth > 0 && sum > room)
+      if (growth > 0 && sum > room) {
         reject(job, `There is no room. First delete jobs, or raise the setting jobs.${setting}`)
+      }
       added.set(setting, sum)
     }
   }
@@ -160,12 +162,13 @@ export async function makeChanges(
 ): Promise<void> {
   let count = 0
   try {
-    for (const step of toSteps(changes))
+    for (const step of toSteps(changes)) {
       await forEachChange(step, async (change) => {
         await make(client, change)
         count += 1
         progress?.(`${count} of ${changes.length}`)
       })
+    }
   } finally {
     progress?.('')
     if (count < changes.length) problem(`Only ${count} of ${changes.length} changes were confirmed`)

@@ -174,11 +174,12 @@ for (const [args, message] of [
   [['add', 'x', '--overlap', 'never', '--', 'true'], /Allowed choices are skip, allow/],
   [['add', 'x'], /missing required argument 'command'/],
   [['run', 'x', '--wait', '--json'], /'--wait' cannot be used with option '--json'/],
-] as const)
+] as const) {
   test(`wrong arguments give exit code 2 and an explanation: ${args.join(' ')}`, async () => {
     const { code, problems } = await finish('job', ...args)
     is(code, 2)
     match(problems.join('\n'), message)
   })
+}
 
 test.run()

@@ -76,8 +76,9 @@ Other fields need a file (see quorate job apply --help): ${fileFields.join(' ')}
 
 function addVariable(text: string, others: Readonly<Record<string, string>> = {}): Record<string, string> {
   const [, name, value = ''] = /^(?!__proto__=)([A-Za-z_]\w*)=(.*)$/s.exec(text) ?? []
-  if (name === undefined)
+  if (name === undefined) {
     throw new InvalidArgumentError('It must be like NAME=VALUE, and NAME must not be __proto__.')
+  }
   return { ...others, [name]: value }
 }
 
@@ -98,8 +99,9 @@ export function jobCommands(cli: Command, io: Io): void {
       const { data: spec, error } = jobSpec.safeParse({ ...Object.fromEntries(fields), command: line })
       if (error !== undefined) throw new UsageError(problemsOf(error).join('\n'))
       await withClient(JobClient, self, io, async (client) => {
-        if (!replace && (await client.get(name)) !== null)
+        if (!replace && (await client.get(name)) !== null) {
           throw new CliError(4, `The job '${name}' exists. To replace it, add --replace`)
+        }
         await client.put(name, spec, { condition: replace ? 'any' : 'absent' })
         const job = (await client.get(name)) ?? missing(name)
         await io.out(json ? JSON.stringify(job) : jobsText([job]))
@@ -143,8 +145,9 @@ export function jobCommands(cli: Command, io: Io): void {
         io,
         async (client) => {
           const runs = await client.run(name)
-          if (!wait)
+          if (!wait) {
             return io.out(json ? JSON.stringify({ job: name, runs }) : `${name}: run ${runs.join(', ')}`)
+          }
           const codes = []
           for (const run of runs) codes.push(await follow(client, run, io))
           if (codes.some((code) => code !== 0)) throw new CliError(Math.max(...codes))
@@ -188,8 +191,9 @@ export function jobCommands(cli: Command, io: Io): void {
         async (client) => {
           const run = await (id === undefined ? findLastRun(client, job, io) : findRun(client, job, id))
           if (isFollowed) return void (await follow(client, run.id, io))
-          if (run.output.start > 0)
+          if (run.output.start > 0) {
             io.problem(`The first ${run.output.start} characters of the output are no longer kept`)
+          }
           const text = await client.output(run.id)
           if (text !== '') await io.write(text)
         },
@@ -219,11 +223,12 @@ export function jobCommands(cli: Command, io: Io): void {
     if ((await client.get(job)) === null) missing(job)
     let result = 'no run to stop'
     // First stop the runs that wait: they would start as soon as the running ones have ended.
-    for (const status of ['waiting', 'running'] as const)
+    for (const status of ['waiting', 'running'] as const) {
       for (const { id } of await collect(client.runs({ job, status }))) {
         await client.stop(id)
         result = 'stopped'
       }
+    }
     return result
   })
   change('delete', 'delete a job and its history, and stop its runs', async (client, job) => {
@@ -257,9 +262,10 @@ async function findLastRun(client: JobClient, job: string, io: Io): Promise<RunI
   const { spec, last, runs } = (await client.get(job)) ?? missing(job)
   const run = [...(last === null ? [] : [last]), ...runs].find(({ startedMs }) => startedMs !== null)
   if (run === undefined) throw new CliError(3, `No run of '${job}' has started`)
-  if (spec.nodes === 'every')
+  if (spec.nodes === 'every') {
     io.problem(
       `Run ${run.id} on node ${run.node}: ${run.status}. "quorate job history" lists those of the other nodes`,
     )
+  }
   return run
 }

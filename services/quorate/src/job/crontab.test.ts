@@ -65,8 +65,9 @@ test('a job is not named after an interpreter, a wrapper, a check or a delay', (
     'flock -n /run/x.lock /usr/bin/nice bash /srv/sync.sh': 'sync.sh',
     "perl -e 'print 1'": 'perl',
   }
-  for (const [command, name] of Object.entries(names))
+  for (const [command, name] of Object.entries(names)) {
     equal(Object.keys(translate(`@daily ${command}`).jobs), [name])
+  }
 })
 
 test('the jobs of a file in /etc/cron.d are named after that file', () => {
@@ -85,8 +86,9 @@ test('a job is not named after the shell command `.` or the file that it reads',
 })
 
 test('a crontab whose lines name users is recognized by its path, or by the names before its commands', () => {
-  for (const file of ['/etc/crontab', '/etc/../etc/cron.d/php', 'web1/etc/crontab'])
+  for (const file of ['/etc/crontab', '/etc/../etc/cron.d/php', 'web1/etc/crontab']) {
     is(isSystemCrontab(file), true, file)
+  }
   for (const file of ['my/crontab', '-']) is(isSystemCrontab(file), false, file)
   const passwd = 'root:x:0:0::/root:/bin/sh\nbackup:x:34:34::/:/bin/sh\n'
   for (const [crontab, namesUsers] of [
@@ -94,8 +96,9 @@ test('a crontab whose lines name users is recognized by its path, or by the name
     ['17 * * * * root run\n0 2 * * * pg_dump -f /db.sql', false],
     ['0 2 * * * backup', false],
     ['# Nothing yet', false],
-  ] as const)
+  ] as const) {
     is(seemsToNameUsers(crontab, passwd), namesUsers, crontab)
+  }
 })
 
 test('the user of a command is named in its line, or given for the whole crontab', () => {
@@ -173,8 +176,9 @@ test('comments say which lines mean something else to another cron', () => {
   match(translate('CRON_TZ=Asia/Tokyo\n0 2 * * * true\n').text, /^# CRON_TZ=Asia\/Tokyo: .* Debian/)
   const warning = /ignores this crontab/
   match(translate('0 2 * * * true').text, warning)
-  for (const crontab of ['0 2 * * * true\n', '0 2 * * * true\n# End'])
+  for (const crontab of ['0 2 * * * true\n', '0 2 * * * true\n# End']) {
     not.match(translate(crontab).text, warning)
+  }
 })
 
 test('variables that look like passwords are found, but not those that say where a password is', () => {
@@ -210,12 +214,14 @@ test('a line that disables itself gets a warning, also as a comment above its jo
     'cd / && run-parts --report /etc/cron.hourly',
     '[ -d "/run/systemd/system/" ] || work',
     '[ -d /run/systemd/system ] && exit 0; work',
-  ])
+  ]) {
     match(warn(command).join(), /systemd/, command)
+  }
   const daily = warn('test -x /usr/sbin/anacron || { cd / && run-parts --report /etc/cron.daily; }')
   match(daily.join(), /anacron.*systemd/)
-  for (const command of ['systemctl reload nginx', '[ -d /run/systemd/system ] && systemctl reload nginx'])
+  for (const command of ['systemctl reload nginx', '[ -d /run/systemd/system ] && systemctl reload nginx']) {
     equal(warn(command), [], command)
+  }
 })
 
 test.run()

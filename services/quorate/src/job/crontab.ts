@@ -38,8 +38,9 @@ export function translateCrontab(
   const translate = (line: string): string => {
     if (line === '' || line.startsWith('#')) return line
     const [, variable, value = ''] = assignment.exec(line) ?? []
-    if (variable === 'MAILTO')
+    if (variable === 'MAILTO') {
       return `# ${line}: not translated, because quorate keeps the output and sends no mail`
+    }
     if (variable !== undefined) {
       variables[variable] = value.replace(/^(["'])(.*)\1$/, '$2')
       return ['CRON_TZ', 'RANDOM_DELAY'].includes(variable)
@@ -48,11 +49,13 @@ export function translateCrontab(
     }
     const fields = entry.exec(line)?.groups as unknown as Fields | undefined
     if (fields === undefined) return `# ${line}: not translated, because it is not a line of a crontab`
-    if (fields.cron === '@reboot')
+    if (fields.cron === '@reboot') {
       return `# ${line}: not translated, because a job cannot run when a host starts. Leave this line in the crontab`
+    }
     // Our own expressions read `fri-sun` as Friday to Sunday. Cron reads `fri-sun` as 5-0, which contains no day.
-    if (/-sun\b/i.test(fields.cron))
+    if (/-sun\b/i.test(fields.cron)) {
       return `# ${line}: not translated, because cron reads -sun as -0. Write -7 if the range should end on Sunday`
+    }
     const spec = specOf({ user, ...fields }, variables)
     const { error } = jobSpec.safeParse(spec)
     if (error !== undefined) return `# ${line}: not translated, because ${problemsOf(error).join('; ')}`
@@ -66,8 +69,9 @@ export function translateCrontab(
 
   const lines = crontab.split('\n').map((line) => translate(line.trim()))
   const unfinished = crontab.slice(crontab.lastIndexOf('\n') + 1).trim()
-  if (unfinished !== '' && !unfinished.startsWith('#'))
+  if (unfinished !== '' && !unfinished.startsWith('#')) {
     lines.push('# Cron ignores this crontab, because its last line does not end with a newline')
+  }
   return `${lines
     .join('\n')
     .replaceAll(/\n{3,}/g, '\n\n')

@@ -193,8 +193,9 @@ test('a file exports, sets and keeps the paused state', async () => {
   const show = async (): Promise<string> => (await finish('job', 'export', 'nap')).out.join('\n')
   await apply('nap: { command: sleep, paused: true }', '--yes')
   is(await show(), 'nap:\n  command: sleep\n  paused: true')
-  for (const file of [await show(), 'nap: { command: sleep }'])
+  for (const file of [await show(), 'nap: { command: sleep }']) {
     match((await apply(file, '--yes')).text, 'up to date')
+  }
   match(
     (await apply('nap: { command: sleep, paused: false }', '--yes')).text,
     '-  paused: true\n+  paused: false',
@@ -220,8 +221,9 @@ test('a definition that cannot work is rejected', async () => {
     [request("headers: { 'X Key': a }"), /name of a header/],
     [request("headerFiles: { 'X-Key:': /a }"), /name of a header/],
     [request('headers: { X-Key: "a\\nb" }'), /one line/],
-  ] as const)
+  ] as const) {
     match((await apply(`wrong: { ${fields} }`, '--dry-run')).problems, problem)
+  }
   is((await apply('spread: { command: a, every: 1m, delay: 2m, overlap: allow }', '--dry-run')).code, 0)
 })
 

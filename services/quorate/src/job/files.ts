@@ -62,11 +62,12 @@ export function exportAndApply(group: Command, io: Io): void {
     .action(async (file, { prune = false, dryRun, yes }, self) => {
       const jobs = readJobs(await readInput(file, io), describeFile(file))
       // A failed generator can print `{}`, as can `job export` with a misspelt prefix.
-      if (prune && Object.keys(jobs).length === 0)
+      if (prune && Object.keys(jobs).length === 0) {
         throw new CliError(
           1,
           `${describeFile(file)} has no jobs, so --prune would delete all. Nothing was changed. To delete the last jobs, use quorate job delete`,
         )
+      }
       await withClient(JobClient, self, io, async (client) => {
         const before = await collect(client.list())
         const changes = changesTo(before, jobs, prune)
@@ -74,11 +75,13 @@ export function exportAndApply(group: Command, io: Io): void {
         if (changes.length === 0) return io.out('All jobs in the file are up to date')
         await checkChanges(client, before, changes)
         if (dryRun) return
-        if (!yes && !io.isStdinTerminal)
+        if (!yes && !io.isStdinTerminal) {
           throw new UsageError('Add --yes to make these changes without a question.')
+        }
         const count = changes.length === 1 ? '1 job' : `${changes.length} jobs`
-        if (!yes && !/^y(es)?$/i.test(await io.ask(`Change ${count}? [y/N] `)))
+        if (!yes && !/^y(es)?$/i.test(await io.ask(`Change ${count}? [y/N] `))) {
           throw new CliError(1, 'Nothing was changed')
+        }
         await makeChanges(client, changes, io)
         await io.out(`${count} changed`)
         const present = await collect(client.list())
@@ -111,24 +114,27 @@ export function importCommand(group: Command, io: Io): void {
             !system &&
             user === undefined &&
             seemsToNameUsers(crontab, await readFile('/etc/passwd', 'utf8'))
-          )
+          ) {
             throw new UsageError(
               `Each line of ${file === '-' ? 'the crontab' : file} seems to name a user before its command, as in /etc/crontab. ` +
                 'If so, add --system. Otherwise, add --user with the name of the user whose crontab it is.',
             )
+          }
           const heading = file === given ? '' : `# From ${plain(file)}\n`
           parts.push(
             heading +
               translateCrontab(crontab, { hasUsers: system, user, timeZone, file, warn: io.problem }, names),
           )
-          for (const name of findSecrets(crontab))
+          for (const name of findSecrets(crontab)) {
             io.problem(
               `${name} looks like a password, and every reader of the jobs would see it. Put its value into a file on the nodes, and name that file in envFiles`,
             )
+          }
         }
         await io.out([importNotes, ...parts].join('\n').trimEnd())
-        if (names.size === 0)
+        if (names.size === 0) {
           throw new CliError(1, `${describeFile(given)} has no line that can become a job`)
+        }
       },
     )
 }

@@ -35,8 +35,9 @@ export function warnAbout(jobs: readonly JobInfo[], io: Io): void {
   const warn = (line: string): void => io.problem(plain(line))
   for (const { name, spec, nodes, nextMs, missingCause } of jobs) {
     if (nodes.length === 0) warn(`No node can run '${name}' at present. ${howToPermit}`)
-    if (nextMs === null && spec.at !== undefined && Date.parse(spec.at) < Date.now())
+    if (nextMs === null && spec.at !== undefined && Date.parse(spec.at) < Date.now()) {
       warn(`'${name}' runs only by hand now, because its time has passed`)
+    }
     if (missingCause !== null) warn(`'${name}' runs only by hand now, because ${missingCause}`)
   }
 }

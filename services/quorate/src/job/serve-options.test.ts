@@ -13,8 +13,9 @@ test('a tag that no job can require is rejected', () => {
   const cli = addJobOptions(createCli('serve', ''))
     .exitOverride()
     .configureOutput({ writeErr() {} })
-  for (const tags of ['', 'db,', 'a b', 'x'.repeat(101)])
+  for (const tags of ['', 'db,', 'a b', 'x'.repeat(101)]) {
     throws(() => cli.parse(['--job-tags', tags], { from: 'user' }), /Each tag must have/)
+  }
 })
 
 test.run()

@@ -23,8 +23,9 @@ const whereToSeeFile = 'quorate job apply --help shows a valid file, and lists a
 /** Parses a file of jobs. @throws {CliError} the file is empty or invalid; the message names each wrong job and field */
 export function readJobs(text: string, file: string): Jobs {
   const parsed = parseYaml(text, file)
-  if (parsed === null)
+  if (parsed === null) {
     throw new CliError(1, `${file} is empty, so nothing was changed. Has the program that writes it failed?`)
+  }
   keepStrings(parsed, () => parseYaml(text, file, 'failsafe'))
   const { data, error } = jobSpecs.safeParse(parsed)
   if (data !== undefined) return data

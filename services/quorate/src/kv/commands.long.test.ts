@@ -39,12 +39,13 @@ test('a key can be put, read, listed and deleted', async () => {
 })
 
 test('exit codes say whether a key is missing or has another revision', async () => {
-  for (const command of ['get', 'delete'])
+  for (const command of ['get', 'delete']) {
     equal(await finish('kv', command, 'no/key'), {
       code: 3,
       out: [],
       problems: ["There is no key 'no/key'"],
     })
+  }
   const { revision } = JSON.parse((await done('put', 'cas', 'a', '--if-absent', '--json'))[0] ?? '')
   const late = await finish('kv', 'put', 'cas', 'b', '--if-absent')
   equal([late.code, late.problems], [4, [`The key has revision ${revision}`]])
@@ -112,8 +113,9 @@ test('history shows each change, and rollback returns to any of them until they 
     ['rollback', 'old'],
     ['rollback', 'old', '--to', first],
     ['history', 'never'],
-  ])
+  ]) {
     is((await finish('kv', ...args)).code, 3)
+  }
   equal(await done('get', 'old'), ['a'])
 })
 

@@ -46,10 +46,11 @@ export function kvCommands(cli: Command, io: Io): void {
       if (given === undefined && io.isStdinTerminal) throw new UsageError('VALUE is missing.')
       const value = given ?? (await io.input())
       // The user has probably forgotten VALUE. Under cron and systemd, the standard input is usually empty.
-      if (given === undefined && value.length === 0)
+      if (given === undefined && value.length === 0) {
         throw new UsageError(
           "VALUE is missing, and the standard input is empty. To set an empty value, give ''.",
         )
+      }
       await withClient(StoreClient, self, io, async (client) => {
         const condition = ifAbsent ? 'absent' : revision
         const put = { key, revision: await client.put(key, value, { condition, ttlMs }) }
@@ -79,8 +80,9 @@ export function kvCommands(cli: Command, io: Io): void {
     .argument('[prefix]', 'only keys that start with this', '')
     .action((prefix, { json }, self) =>
       withClient(StoreClient, self, io, async (client) => {
-        for await (const found of client.list(prefix))
+        for await (const found of client.list(prefix)) {
           await io.out(json ? JSON.stringify(found) : lineOf(found))
+        }
       }),
     )
 

@@ -64,8 +64,9 @@ export class EtcdClient implements Disposable {
     const { user } = this.#options
     if (this.#token !== null || user === null) {
       const response = await this.#call(method, request)
-      if ('result' in response || response.code !== rpcCodes.unauthenticated || user === null)
+      if ('result' in response || response.code !== rpcCodes.unauthenticated || user === null) {
         return this.#accept(response)
+      }
     }
     // There is no token yet, or it has expired.
     this.#token = null
@@ -99,9 +100,10 @@ export class EtcdClient implements Disposable {
 
   async #post(path: string, request: Buffer): Promise<{ body: Buffer; status: IncomingHttpHeaders }> {
     const { url } = this.#options
-    if (this.#session === null || this.#session.closed || this.#session.destroyed)
+    if (this.#session === null || this.#session.closed || this.#session.destroyed) {
       // The stream receives the error, too.
       this.#session = connect(url, { secureContext: this.#secureContext }).on('error', () => {})
+    }
     const headers = { ':method': 'POST', ':path': path, 'content-type': 'application/grpc', te: 'trailers' }
     const stream = this.#session.request(
       { ...headers, ...(this.#token && { token: this.#token }) },

@@ -61,10 +61,12 @@ export function readEtcdOptions(command: AnyCommand): EtcdOptions | null {
     if (stray !== undefined) throw new UsageError(`${stray.long} needs --from-etcd.`)
     return null
   }
-  if ((etcdCert === undefined) !== (etcdKey === undefined))
+  if ((etcdCert === undefined) !== (etcdKey === undefined)) {
     throw new UsageError('--etcd-cert and --etcd-key must be given together.')
-  if ((etcdUser === undefined) !== (etcdPasswordFile === undefined))
+  }
+  if ((etcdUser === undefined) !== (etcdPasswordFile === undefined)) {
     throw new UsageError('--etcd-user and --etcd-password-file must be given together.')
+  }
   const [ca, cert, key, password = ''] = [etcdCa, etcdCert, etcdKey, etcdPasswordFile].map(readOption)
   const user = etcdUser === undefined ? null : { name: etcdUser, password: password.replace(/\r?\n$/, '') }
   return {

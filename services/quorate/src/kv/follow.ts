@@ -35,8 +35,9 @@ export function followCommand(group: Command, io: Io): void {
           let known = new Map<string, string>()
           for await (const values of followValues(client, prefix, hook, io)) {
             const { changed, rejections } = mirror.update(values)
-            for (const [path, reason] of rejections)
+            for (const [path, reason] of rejections) {
               if (known.get(path) !== reason) io.problem(plain(`'${prefix}${path}' gets no file: ${reason}`))
+            }
             known = rejections
             if (changed > 0) await io.out(`Updated ${changed} ${changed === 1 ? 'file' : 'files'}`)
             if (mirror.isUnsettled && (hook === null || (await hook.run()))) mirror.settle()
@@ -70,9 +71,10 @@ async function* followValues(
   let hasNews = true
   let failure: Error | null = null
   const take = ({ differences }: Pick<TrackedChanges, 'differences'>): void => {
-    for (const { key, value: found } of differences)
+    for (const { key, value: found } of differences) {
       if (found === undefined) values.delete(key.slice(prefix.length))
       else values.set(key.slice(prefix.length), found.value)
+    }
     hasNews = true
     news.emit('news')
   }
@@ -125,8 +127,9 @@ class Hook {
   async run(): Promise<boolean> {
     const failure = await this.#attempt()
     this.retryMs = failure === null ? null : Math.min(2 * (this.retryMs ?? retryMs / 2), retryMsMax)
-    if (this.retryMs !== null)
+    if (this.retryMs !== null) {
       this.#io.problem(`The command has failed (${failure}). It runs again in ${this.retryMs / 1000} s`)
+    }
     return failure === null
   }
 

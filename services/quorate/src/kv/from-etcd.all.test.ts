@@ -150,12 +150,13 @@ test('keys and leases move with their revisions, from an etcd and back, also as 
     await post('maintenance/defragment', {}, restored.url)
   }
 
-  for (const args of ['user add root:word', 'role add root', 'user grant-role root root', 'auth enable'])
+  for (const args of ['user add root:word', 'role add root', 'user grant-role root root', 'auth enable']) {
     await run(peers.etcdctl, [
       `--endpoints=${etcd.url}`,
       `--command-timeout=${hangLimitMs}ms`,
       ...args.split(' '),
     ])
+  }
   const selection = ['--etcd-prefix', 'z', '--lease-owner', 'shop', '--replace']
   const args = ['kv', 'import', '--from-etcd', etcd.url, ...selection]
   match((await finish(...args)).problems.join(), /etcdserver: user name is empty/)
@@ -231,12 +232,13 @@ async function openBoth(config: object) {
   }
 }
 
-for (const [name, [prepare, config, expected]] of Object.entries(misfits))
+for (const [name, [prepare, config, expected]] of Object.entries(misfits)) {
   test(`an import of ${name} fails before it changes anything`, async () => {
     await using both = await openBoth(config)
     await prepare(both.ctl)
     await both.checkFailure(expected)
   })
+}
 
 test('an import fails before it changes anything if the owner, a lease or the alarm is in the way', async () => {
   await using both = await openBoth({})

@@ -85,8 +85,9 @@ async function checkSource(store: StoreClient, source: Source, options: EtcdOpti
     contentOf: ({ content }) => content,
     async send(keys) {
       await store.checkImport({ ...empty, keys })
-      for (const { lease } of keys)
+      for (const { lease } of keys) {
         if (lease !== undefined) keysByLease.set(lease, (keysByLease.get(lease) ?? 0) + 1)
+      }
     },
     advice: null,
   })
@@ -108,13 +109,14 @@ const describeLease = ({ id }: ImportedLease): string =>
   `The lease ${BigInt.asUintN(64, BigInt(id)).toString(16).padStart(16, '0')}`
 
 async function retryWhileFull(untilMs: number, send: () => Promise<unknown>): Promise<unknown> {
-  for (; ; await sleep(200))
+  for (; ; await sleep(200)) {
     try {
       return await send()
     } catch (error) {
       const isFull = error instanceof ServiceError && ['full', 'memory-full'].includes(error.code)
       if (!isFull || performance.now() > untilMs) throw error
     }
+  }
 }
 
 /** Otherwise, the keys of an earlier attempt would stay, although etcd has deleted them since. */
@@ -147,13 +149,16 @@ class Source {
   static async open(etcd: EtcdClient, options: EtcdOptions): Promise<Source> {
     const { header, count } = await etcd.call('KV/Range', { ...selectKeys(options), count_only: true })
     // In both cases, `--replace` would only erase the store. Unlike ours, etcd's members have peer URLs.
-    if (!(await etcd.call('Cluster/MemberList', {})).members.some(({ peerURLs }) => peerURLs))
+    if (!(await etcd.call('Cluster/MemberList', {})).members.some(({ peerURLs }) => peerURLs)) {
       throw new CliError(1, `${options.url} is a node of Quorate. Give the address of etcd itself.`)
-    if (count === undefined)
+    }
+    if (count === undefined) {
       throw new CliError(1, `etcd at ${options.url} has no keys to import. Check the URL and --etcd-prefix.`)
+    }
     const { leases = [] } = await etcd.call('Lease/LeaseLeases', {})
-    if (leases.length > 0 && options.leaseOwner === undefined)
+    if (leases.length > 0 && options.leaseOwner === undefined) {
       throw new UsageError('etcd has leases. Use --lease-owner to name the identity that will renew them.')
+    }
     return new Source(
       etcd,
       options,
@@ -182,8 +187,9 @@ class Source {
       return { id, ttlMs: 1_000 * Number(grantedTTL) }
     }
     const leases: ImportedLease[] = []
-    for (let start = 0; start < ids.length; start += lookupsMax)
+    for (let start = 0; start < ids.length; start += lookupsMax) {
       leases.push(...(await Promise.all(ids.slice(start, start + lookupsMax).map(read))))
+    }
     return leases
   }
 

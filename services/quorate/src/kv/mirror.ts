@@ -58,11 +58,12 @@ export class Mirror {
     this.#manifest = existsSync(this.#manifestPath)
       ? JSON.parse(readFileSync(this.#manifestPath, 'utf8'))
       : { prefix, files: [], isUnsettled: false }
-    if (this.#manifest.prefix !== prefix)
+    if (this.#manifest.prefix !== prefix) {
       throw new CliError(
         1,
         `${root} follows the prefix '${this.#manifest.prefix}'. Use another folder, or delete ${own}`,
       )
+    }
   }
 
   /** True if files have changed since the last `settle`, perhaps in an earlier process. */
@@ -110,8 +111,9 @@ export class Mirror {
       // This replaces a symbolic link, and does not follow it.
       renameSync(source, join(this.#root, path))
     }
-    if (!isDeepStrictEqual(files, this.#manifest.files) || !existsSync(this.#manifestPath))
+    if (!isDeepStrictEqual(files, this.#manifest.files) || !existsSync(this.#manifestPath)) {
       this.#save({ files })
+    }
     for (const path of obsolete) this.#equal.delete(path)
     return { changed, rejections }
   }
@@ -127,8 +129,12 @@ export class Mirror {
     const stamp = `${ino} ${size} ${ctimeMs}`
     const known = this.#equal.get(path)
     if (known?.value === value && known.stamp === stamp) return true
-    if (size !== Buffer.byteLength(value) || !Buffer.from(value).equals(readFileSync(join(this.#root, path))))
+    if (
+      size !== Buffer.byteLength(value) ||
+      !Buffer.from(value).equals(readFileSync(join(this.#root, path)))
+    ) {
       return false
+    }
     // Timestamps are coarse, so a file that has just changed can change again without a new one.
     if (Date.now() - ctimeMs > timestampMs) this.#equal.set(path, { value, stamp })
     return true
@@ -139,8 +145,9 @@ export class Mirror {
     for (const folder of listFolders(path)) {
       const found = look(join(this.#root, folder))
       if (found === undefined || (leaving.has(folder) && !found.isDirectory())) return null
-      if (!found.isDirectory())
+      if (!found.isDirectory()) {
         return `${folder} is ${found.isSymbolicLink() ? 'a symbolic link' : 'no folder'}`
+      }
     }
     const vanishes = (inner: string): boolean => {
       if (!look(join(this.#root, inner))?.isDirectory()) return leaving.has(inner)
@@ -202,8 +209,9 @@ function findUnusable(paths: readonly string[]): Map<string, string> {
   const rejections = new Map<string, string>()
   const isName = (name: string): boolean =>
     !/^\.{0,2}$|\0/.test(name) && name !== ownFolder && Buffer.byteLength(name) <= nameBytesMax
-  for (const path of paths)
+  for (const path of paths) {
     if (!path.split('/').every(isName)) rejections.set(path, 'it is no valid path of a file')
+  }
   const folders = new Set(paths.filter((path) => !rejections.has(path)).flatMap(listFolders))
   for (const path of paths) if (folders.has(path)) rejections.set(path, 'it is also the folder of other keys')
   return rejections

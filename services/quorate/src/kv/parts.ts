@@ -57,8 +57,9 @@ export async function sendInParts<Item>(
     }
     await sendAll(keys, sendPart, describe)
   } catch (error) {
-    if (advice !== null && total.keys > 0)
+    if (advice !== null && total.keys > 0) {
       io.problem(`The import has stopped after ${countKeys(total.keys)}. ${advice}`)
+    }
     throw error
   } finally {
     io.progress?.('')
@@ -84,8 +85,9 @@ export async function sendAll<Item>(
       await send(some)
     } catch (error) {
       if (!(error instanceof ServiceError && contentCodes.includes(error.code))) throw error
-      if (some.length === 1)
+      if (some.length === 1) {
         throw new CliError(1, `${describe(some[0] as Item)} cannot be imported. ${plain(error.message)}`)
+      }
       await sendAll(some, send, describe, Math.ceil(some.length / 2))
     }
   }

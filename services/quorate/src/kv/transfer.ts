@@ -17,9 +17,10 @@ export function exportAndImport(group: Command, io: Io): void {
     .action((prefix, _, self) =>
       withClient(StoreClient, self, io, async (client) => {
         let leased = 0
-        for await (const { revision: _, expiresAtMs, ...content } of client.list(prefix))
+        for await (const { revision: _, expiresAtMs, ...content } of client.list(prefix)) {
           if (expiresAtMs === null) await io.out(JSON.stringify(content))
           else leased += 1
+        }
         // A copy of such a key would never expire. If it is a lock, nobody could take it again.
         if (leased > 0) io.problem(`Left out ${countKeys(leased)} with a lease`)
       }),
@@ -38,8 +39,9 @@ export function exportAndImport(group: Command, io: Io): void {
       const preview = (keys: number) =>
         io.out(json ? JSON.stringify({ keys }) : `Would import ${countKeys(keys)}`)
       const etcd = readEtcdOptions(self)
-      if ((etcd === null) === (file === undefined))
+      if ((etcd === null) === (file === undefined)) {
         throw new UsageError('Give either a FILE, or - for the standard input, or --from-etcd.')
+      }
       // These modules need the store's package, and loading it would slow down all other commands.
       if (etcd !== null) {
         const { checkImport, importEtcd } = await import('./from-etcd.ts')

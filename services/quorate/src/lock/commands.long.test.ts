@@ -150,7 +150,7 @@ test('run keeps waiting if too many others wait', async ({ nodes, urls, client, 
   equal([await running.code, running.problems.length], [7, 1])
 })
 
-for (const isStdinTerminal of [false, true])
+for (const isStdinTerminal of [false, true]) {
   test(`a command and its children end when the lock is lost${isStdinTerminal ? ', at a terminal too' : ''}`, async () => {
     const deaf = `trap "" TERM; echo $$ > ${file}; while :; do sleep 1; done`
     rmSync(file, { force: true })
@@ -164,8 +164,9 @@ for (const isStdinTerminal of [false, true])
     // A process that has ended stays a zombie until its parent collects its exit code.
     await waitUntil(() => /^$|\) Z /.test(read(`/proc/${read(file).trim()}/stat`)))
   })
+}
 
-for (const isStdinTerminal of [false, true])
+for (const isStdinTerminal of [false, true]) {
   test(`run says how to end a command that runs as another user${isStdinTerminal ? ', at a terminal too' : ''}`, async () => {
     rmSync(file, { force: true })
     const script = `echo $$ > ${file}; exec sleep 60`
@@ -188,6 +189,7 @@ for (const isStdinTerminal of [false, true])
       process.kill(pid, 'SIGKILL')
     }
   })
+}
 
 test('run can share a lock and take permits of a semaphore', async (context) => {
   await using _ = await context.session.acquire([
@@ -199,12 +201,13 @@ test('run can share a lock and take permits of a semaphore', async (context) => 
     [['s'], 124],
     [['p', '--permits', '1', '--of', '2'], 0],
     [['p', '--permits', '2', '--of', '2'], 124],
-  ] as const)
+  ] as const) {
     is(
       (await finish('lock', 'run', ...options, '--timeout', '0', '--', 'true')).code,
       code,
       options.join(' '),
     )
+  }
 })
 
 test('ls, show and watch print who holds what', async (context) => {
@@ -319,11 +322,12 @@ for (const args of [
   ['release', 'x'],
   ['show'],
   ['ls', '--shared'],
-])
+]) {
   test(`wrong arguments give exit code 2 and an explanation: ${args.join(' ')}`, async () => {
     const { code, out, problems } = await finish('lock', ...args)
     equal([code, out], [2, []])
     match(problems.join('\n'), /^(Usage: quorate lock|.+\n(.+\n)*See quorate lock( \w+)? --help\.$)/)
   })
+}
 
 test.run()

@@ -78,10 +78,11 @@ export function lockCommands(cli: Command, io: Io): void {
     .addHelpText('after', runNotes)
     .action(async (name, words, options, self) => {
       const { ttl: ttlMs, grace: graceMs } = options
-      if (ttlMs !== undefined && graceMs !== undefined && graceMs >= ttlMs)
+      if (ttlMs !== undefined && graceMs !== undefined && graceMs >= ttlMs) {
         throw new UsageError(
           `--grace must be shorter than --ttl (got ${graceMs / 1_000} s and ${ttlMs / 1_000} s).`,
         )
+      }
       const acquire = { name, want: wantOf(name, options), waitMs: options.timeout, ttlMs, graceMs }
       await runCommand(
         words,
@@ -116,8 +117,9 @@ export function lockCommands(cli: Command, io: Io): void {
         self,
         io,
         async (client) => {
-          for await (const lock of client.watch(prefix, { signal: io.signal }))
+          for await (const lock of client.watch(prefix, { signal: io.signal })) {
             await io.out(json ? JSON.stringify(lock) : lineOf(lock))
+          }
         },
         { role: 'reader', prefixes: { locks: [prefix] } },
       ),
@@ -152,12 +154,15 @@ export function lockCommands(cli: Command, io: Io): void {
         self,
         io,
         async (client) => {
-          if (value !== undefined)
+          if (value !== undefined) {
             return campaign(client, { name, value, want: name, waitMs, ttlMs: ttl }, json, io)
-          if (waitMs !== undefined || ttl !== undefined)
+          }
+          if (waitMs !== undefined || ttl !== undefined) {
             throw new UsageError('elect takes --timeout and --ttl only with a VALUE.')
-          for await (const leader of client.observe(name, { signal: io.signal }))
+          }
+          for await (const leader of client.observe(name, { signal: io.signal })) {
             await io.out(json ? JSON.stringify(leader) : leaderText(leader))
+          }
         },
         { role: value === undefined ? 'reader' : 'client', prefixes: { locks: [name] } },
       ),
@@ -181,8 +186,9 @@ function wantOf(
   { permits: count, of, shared: isShared }: { permits?: number; of?: number; shared?: true },
 ): Want {
   if (count === undefined && of === undefined) return isShared ? shared(name) : name
-  if (count === undefined || of === undefined || isShared)
+  if (count === undefined || of === undefined || isShared) {
     throw new UsageError('--permits N and --of M must be used together, and without --shared.')
+  }
   if (count > of) throw new UsageError(`--permits must be at most --of (got ${count} and ${of}).`)
   return permits(name, count, of)
 }

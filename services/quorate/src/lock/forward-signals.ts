@@ -28,10 +28,12 @@ export function forwardSignals(
     if (!(await group?.hasReceived(signal))) child.kill(signal)
   }
 
-  for (const signal of ['SIGTERM', 'SIGHUP', 'SIGUSR1', 'SIGUSR2'] as const)
+  for (const signal of ['SIGTERM', 'SIGHUP', 'SIGUSR1', 'SIGUSR2'] as const) {
     handlers.set(signal, () => void forward(signal))
-  for (const signal of ['SIGINT', 'SIGQUIT'] as const)
+  }
+  for (const signal of ['SIGINT', 'SIGQUIT'] as const) {
     handlers.set(signal, () => void (group === null && forward(signal)))
+  }
   if (group === null) {
     handlers.set('SIGCONT', () => void child.kill('SIGCONT'))
     // Even if stdin is no terminal, stdout or stderr may be one. Ctrl-Z then reaches only this process. The command

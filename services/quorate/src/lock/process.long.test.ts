@@ -149,7 +149,7 @@ const counting = `
 const isPending = (pid: number): boolean =>
   /^(Sig|Shd)Pnd:.*[1-9a-f]/m.test(readFileSync(`/proc/${pid}/status`, 'latin1'))
 
-for (const hasTerminal of [false, true])
+for (const hasTerminal of [false, true]) {
   test(`a signal to the whole process group reaches a command once${hasTerminal ? ', at a terminal too' : ''}`, async () => {
     const quorate = [process.execPath, ...program, 'lock', 'run', 'group', ...lasting].join(' ')
     const env = { ...process.env, COUNTING: counting }
@@ -175,6 +175,7 @@ for (const hasTerminal of [false, true])
     await ended
     equal(lines.slice(1), ['SIGTERM', 'SIGUSR2'])
   })
+}
 
 test('at a terminal, the command receives each signal once, whether it was sent to quorate alone or to the whole group', async () => {
   const quorate = [process.execPath, ...program, 'lock', 'run', 'alone', ...lasting].join(' ')

@@ -135,8 +135,9 @@ async function exitCodeOf(child: ChildProcess, { signal }: Lock, io: Io): Promis
 }
 
 function describe(error: unknown): [exitCode: number, message: string] {
-  if (error instanceof ServiceError)
+  if (error instanceof ServiceError) {
     return [error.code === 'timeout' ? codes.timeout : codes.failed, explain(error, quorate)]
+  }
   if (error instanceof LeasedProcessError) return [codes.failed, error.message]
   const { code, syscall = '', path } = error as NodeJS.ErrnoException
   if (!syscall.startsWith('spawn')) throw error

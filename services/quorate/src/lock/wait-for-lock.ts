@@ -98,7 +98,7 @@ export function listOuterTokens(): number[] {
 async function retryUntil<T>(ask: () => Promise<T>, endMs: number, { signal, problem }: Io): Promise<T> {
   // An outage needs no message here. If the outage lasts, the session expires, and `waitForLock` reports that.
   let reported = 'unavailable'
-  for (;;)
+  for (;;) {
     try {
       return await ask()
     } catch (error) {
@@ -108,4 +108,5 @@ async function retryUntil<T>(ask: () => Promise<T>, endMs: number, { signal, pro
       reported = error.code
       await pause(Math.min(retryMs, endMs - performance.now()), { signal })
     }
+  }
 }

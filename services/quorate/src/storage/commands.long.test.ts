@@ -52,8 +52,9 @@ test('inspect prints the owner, the promises and the contents of a storage', asy
     /^snapshot +after entry \d+, [\d,]+ bytes$/m,
     /^log +\d+ to \d+: \d entr/m,
     /^on disk +[\d,]+ bytes$/m,
-  ])
+  ]) {
     match(text, line)
+  }
   const found = JSON.parse(await done('inspect', full, '--json'))
   equal([found.snapshot, found.log.first, found.log.last], [null, 1, found.log.entries])
   equal([found.owner.nodeid, found.archives, found.digest], [1, [], null])
@@ -128,8 +129,9 @@ test('replay fails if the index or the machine does not exist', async () => {
   await fails(/could not be loaded: oh/, ...by(bad))
   const misspelt = file('misspelt.mjs', "import { raedFile } from 'node:fs'")
   await fails(/an export named 'raedFile'$/, ...by(misspelt))
-  for (const content of ['export const a = 1', "import 'node:fs'"])
+  for (const content of ['export const a = 1', "import 'node:fs'"]) {
     await fails(/It must be an ES module/, ...by(file(`${content.slice(0, 6)}.cjs`, content)))
+  }
   await fails(/has no machine 'x'\. Use --export ledger/, ...by(machine), '--export', 'x')
 })
 
@@ -170,8 +172,9 @@ test('a storage can be backed up and restored', async () => {
   is(await done('log', file), await done('log', full))
   is(await done('replay', file, '--machine', machine), await done('replay', full, '--machine', machine))
   await fails(/one\.backup exists/, 'backup', file, '--storage', full)
-  for (const within of ['day.backup', 'storage/day.backup'])
+  for (const within of ['day.backup', 'storage/day.backup']) {
     await fails(/belongs to the storage of a replica/, 'backup', join(full, within), '--storage', full)
+  }
   await fails(
     /nothing to back up: the log is empty, or --to is 0/,
     'backup',

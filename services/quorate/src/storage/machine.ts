@@ -25,10 +25,11 @@ export async function chooseMachine(
 async function loadOwn(stored: Stored): Promise<Machine> {
   // `serve.ts` loads the whole server, which other commands do not need.
   const { machine } = (await import('../serve.ts')).service
-  if (stored.owner.machine !== machine.name)
+  if (stored.owner.machine !== machine.name) {
     throw new UsageError(
       `This is the state of the machine '${stored.owner.machine}', and not of quorate serve. Use the CLI of its service, or give the module of that machine with --machine.`,
     )
+  }
   return machine
 }
 

@@ -20,8 +20,9 @@ const log = new RecordingLog()
 
 test.before(async (context) => {
   Object.assign(context, await openNodes({ insecure: false, log: log.logger }))
-  for (const role of ['reader', 'client', 'fencer', 'operator'] as const)
+  for (const role of ['reader', 'client', 'fencer', 'operator'] as const) {
     await context.group.createToken(role, { role, token: role })
+  }
   await context.group.createToken('tenant', { role: 'operator', prefixes: { keys: ['a/'] }, token: 'tenant' })
 })
 test.before.each(() => void log.takeOutcomes())
@@ -48,7 +49,7 @@ async function post(
 test('no weak client can flood the log', async ({ group }) => {
   // These fields make `Compact` and `Alarm` changes. Other methods ignore them.
   const body = { revision: 1, action: 'ACTIVATE', alarm: 'NOSPACE' }
-  for (const token of ['', 'unknown', 'reader', 'client', 'fencer', 'tenant'])
+  for (const token of ['', 'unknown', 'reader', 'client', 'fencer', 'tenant']) {
     for (let round = 0; round < 5; round++) {
       using client = new GrpcClient(group.url(1), token === '' ? {} : { token })
       const end = new AbortController()
@@ -61,6 +62,7 @@ test('no weak client can flood the log', async ({ group }) => {
       }
       end.abort()
     }
+  }
   log.assertBounded([])
 })
 

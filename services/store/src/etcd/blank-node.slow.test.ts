@@ -28,8 +28,9 @@ async function openWithBlankNode() {
 
   // With large values, the catch-up takes several steps.
   using client = new GrpcClient(group.url(1))
-  for (let count = 0; count < writes; count++)
+  for (let count = 0; count < writes; count++) {
     await client.ask('KV/Put', { key, value: Buffer.alloc(100_000) })
+  }
 
   await group.crash(3)
   group.network.partition([[1, 2], [3]])

@@ -113,8 +113,9 @@ class TreeWriter {
     let end = headerBytes + entries.length * elementBytes
     for (const [place, [key, value]] of entries.entries()) {
       const element = headerBytes + place * elementBytes
-      for (const [word, number] of describe(end - element, key.length, value.length, place).entries())
+      for (const [word, number] of describe(end - element, key.length, value.length, place).entries()) {
         page.writeUInt32LE(number, element + 4 * word)
+      }
       page.set(key, end)
       page.set(value, end + key.length)
       end += key.length + value.length
@@ -148,12 +149,14 @@ function encodeMeta(id: number, pageCount: number): Buffer {
   const transaction = id
   let end = headerBytes
   for (const each of [magic, version, pageBytes, flags]) end = page.writeUInt32LE(each, end)
-  for (const each of [root, sequence, ids.freelist, pageCount, transaction])
+  for (const each of [root, sequence, ids.freelist, pageCount, transaction]) {
     end = page.writeBigUInt64LE(BigInt(each), end)
+  }
   // FNV-1a.
   let checksum = 0xcbf29ce484222325n
-  for (const byte of page.subarray(headerBytes, end))
+  for (const byte of page.subarray(headerBytes, end)) {
     checksum = BigInt.asUintN(64, (checksum ^ BigInt(byte)) * 0x100000001b3n)
+  }
   page.writeBigUInt64LE(checksum, end)
   return page
 }

@@ -39,8 +39,9 @@ test('a slow watcher is held back, and gets its progress only after all its even
   const [, kept] = /call_memory_bytes (\d+)/.exec(await group.node(2).service.metrics.metrics()) ?? []
   ok(Number(kept) < 500_000, kept)
   watch.send({ progress_request: {} })
-  for (let revision = 2; revision <= 21; revision++)
+  for (let revision = 2; revision <= 21; revision++) {
     is((await watch.next()).events[0].kv.mod_revision, revision)
+  }
   const { header, watch_id } = await watch.next()
   equal([header.revision, watch_id], [21, -1])
 })
@@ -56,8 +57,9 @@ test('a watcher that a compaction has overtaken is cancelled, and misses nothing
   await client.ask('KV/Compact', { revision: 11 })
   await waitUntil(() => group.node(1).replica.state.intact === 11)
   let response = await watch.next()
-  for (let revision = 2; !response.canceled; response = await watch.next())
+  for (let revision = 2; !response.canceled; response = await watch.next()) {
     is(response.events[0].kv.mod_revision, revision++)
+  }
   is(response.compact_revision, 11)
 })
 
@@ -70,8 +72,9 @@ async function startFragments({ group, client }: Context & { client: GrpcClient 
   await submit.$settings({ requestBytesMax: 100_000 })
   await submit.transact({ comparisons: [], success, failure: [], caller })
   const watch = fragmented.open('Watch/Watch')
-  for (const watch_id of [1, 2])
+  for (const watch_id of [1, 2]) {
     await watch.send({ create_request: { ...all, watch_id, fragment: true, prev_kv: true } }).next()
+  }
   await client.ask('KV/DeleteRange', all)
   await client.ask('KV/Put', { key })
   return { watch, keys }
@@ -86,8 +89,9 @@ test('the fragments of a revision follow each other, without a gap', async (cont
   for (let response = await watch.next(); response.watch_id !== -1; response = await watch.next()) {
     is(response.watch_id, unfinished ?? response.watch_id)
     unfinished = response.fragment ? response.watch_id : null
-    for (const { kv, prev_kv } of response.events)
+    for (const { kv, prev_kv } of response.events) {
       seen[response.watch_id]?.push(`${kv.key} ${prev_kv?.value.length}`)
+    }
   }
   const expected = [...keys.map((key) => `${key} 1000`), 'a undefined']
   equal([unfinished, seen], [null, { 1: expected, 2: expected }])
@@ -105,8 +109,9 @@ test('a compaction between two fragments cancels the watch', async (context) => 
 })
 
 test("a response is limited by the node's memory, and a page ends early", async ({ client }) => {
-  for (const name of 'abcdefghij')
+  for (const name of 'abcdefghij') {
     await client.ask('KV/Put', { key: bytes(name), value: Buffer.alloc(1_000_000) })
+  }
   match((await client.ask('KV/Range', all)).error, 'more than 8388608 bytes')
   const { kvs, more } = await client.ask('KV/Range', { ...all, limit: 100 })
   equal([kvs.length, more], [8, true])
@@ -264,7 +269,7 @@ test('a client that reads gets all its long responses, and keeps its watch', asy
 for (const [path, request] of [
   ['/v3/kv/range', { key: 'YQ==' }],
   ['/queries/store/get', { key: 'a' }],
-] as const)
+] as const) {
   test(`a client that reads gets all its long responses from ${path}`, async ({ group, client }) => {
     // The kernel would buffer a shorter response.
     await group.node(1).replica.submit.$settings({ requestBytesMax: 8 * 2 ** 20 })
@@ -276,6 +281,7 @@ for (const [path, request] of [
     }
     for (const length of await Promise.all(Array.from({ length: 20 }, read))) ok(length > 6_000_000)
   })
+}
 
 test('the limit for watches rejects only the new watch', async () => {
   const { group } = await openNodes({ limits: { deadlineMs: 60_000, pollsPerClientMax: 1 } })

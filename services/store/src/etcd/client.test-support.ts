@@ -50,8 +50,9 @@ export class Call {
 
   /** Returns the next answer, or `{ error }` at the end. The client reads nothing between two calls. */
   async next(): Promise<Message> {
-    if (!(await this.#fill(5)) || !(await this.#fill(5 + this.#bytes.readUInt32BE(1))))
+    if (!(await this.#fill(5)) || !(await this.#fill(5 + this.#bytes.readUInt32BE(1)))) {
       return { error: this.#error }
+    }
     const [type, end] = [this.#method.resolvedResponseType as Type, 5 + this.#bytes.readUInt32BE(1)]
     const message = type.decode(this.#bytes.subarray(5, end))
     this.#bytes = this.#bytes.subarray(end)

@@ -79,8 +79,9 @@ class ContenderQueues {
     const { revision, succeeded, results } = await this.#run(wasCreatedAt(key, 0), [put], [read])
     if (succeeded) return { key, lease, createRevision: revision, revision }
     const { createRevision, value: old } = (results[0] as RangeResult).keys[0] as KeyValue
-    if (value !== null && Buffer.compare(old, value) !== 0)
+    if (value !== null && Buffer.compare(old, value) !== 0) {
       await this.proclaim(key, createRevision, value, lease)
+    }
     return { key, lease, createRevision, revision }
   }
 

@@ -51,8 +51,9 @@ export function explain(error: unknown, metadata: RpcMetadata): RpcError | null 
     return name === undefined ? new RpcError('invalidArgument', error.message) : etcdError(name)
   }
   if (error instanceof RequestError) return explainRejection(error, metadata)
-  if (!(error instanceof QuorateError) || error.code === 'CommandFailed' || error.code === 'BadOption')
+  if (!(error instanceof QuorateError) || error.code === 'CommandFailed' || error.code === 'BadOption') {
     return null
+  }
   if (error.code === 'Overloaded') return etcdError('tooManyRequests')
   if (error.code === 'Unserializable') return new RpcError('invalidArgument', error.message)
   if (error.code === 'NoQuorum' && error.outcome !== 'unknown') return withoutMajority(metadata)

@@ -48,7 +48,7 @@ export function gatewayRoutes(
     const { status, code, message } = describe(error, request)
     return reply.code(status).send({ error: message, code, message })
   })
-  for (const method of methods)
+  for (const method of methods) {
     for (const path of findPaths(method.service, method.name)) {
       // Base64 takes four characters for three bytes.
       const bodyLimit = Math.ceil((method.requestBytesMax ?? requestBytesLimit) * 1.5)
@@ -56,8 +56,10 @@ export function gatewayRoutes(
         respond(host, method, request, reply),
       )
     }
-  for (const prefix of prefixes)
+  }
+  for (const prefix of prefixes) {
     app.post(`${prefix}/*`, { schema, ...allow('reader', 'nameless') }, ({ url }) => rejectUnknown(url))
+  }
 }
 
 function describe(error: unknown, request: FastifyRequest): RpcError {

@@ -50,14 +50,16 @@ export function healthRoutes(app: Routes, node: StoreNode): void {
     '/readyz/data_corruption': 'data_corruption',
     '/readyz/linearizable_read': 'linearizable_read',
   }
-  for (const [path, check] of Object.entries(checks))
+  for (const [path, check] of Object.entries(checks)) {
     app.get(path, options(), async (request, reply) => {
       const query = request.query as Query
-      if (check === 'linearizable_read' && !(await canRead(node)))
+      if (check === 'linearizable_read' && !(await canRead(node))) {
         return reply.code(503).send(`[-]${check} failed: ${etcdError('noLeader').message}\n`)
+      }
       const isListed = query.verbose !== undefined && !(path === '/livez' && isExcluded(query, check))
       return `${isListed ? `[+]${check} ok\n` : ''}ok\n`
     })
+  }
 }
 
 /** Returns etcd's reason why a node is not healthy; an empty string if it is. */

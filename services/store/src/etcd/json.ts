@@ -14,8 +14,9 @@ export const fromJson = (type: Type, json: unknown): unknown => type.fromObject(
 const depthMax = 64
 
 function readFields(type: Type, json: unknown, depth: number): object {
-  if (typeof json !== 'object' || json === null || Array.isArray(json) || depth > depthMax)
+  if (typeof json !== 'object' || json === null || Array.isArray(json) || depth > depthMax) {
     fail(type.name, json)
+  }
   const fields: Record<string, unknown> = {}
   for (const field of type.fieldsArray) {
     const given = Reflect.get(json, field.name) ?? Reflect.get(json, protobuf.util.camelCase(field.name))
@@ -35,11 +36,13 @@ function readValue(field: Field, value: unknown, depth: number): unknown {
   if (
     resolved instanceof protobuf.Enum &&
     (Object.hasOwn(resolved.values, text ?? '') || Number.isInteger(value))
-  )
+  ) {
     return value
+  }
   if (type === 'bytes' && text !== null && /^[\w+/-]*={0,2}$/.test(text)) return Buffer.from(text, 'base64')
-  if (is64Bits(field) && (Number.isSafeInteger(value) || (text !== null && fitsInto64Bits(text, type))))
+  if (is64Bits(field) && (Number.isSafeInteger(value) || (text !== null && fitsInto64Bits(text, type)))) {
     return value
+  }
   if ((type === 'bool' && typeof value === 'boolean') || (type === 'string' && text !== null)) return value
   return fail(name, value)
 }
@@ -71,8 +74,9 @@ export function parseObjects(body: string, objectsMax: number): unknown[] {
   for (let at = 0; at < body.length; at++) {
     const character = body[at] as string
     const isNumber = character === '-' || (character >= '0' && character <= '9')
-    if ((isNumber || character === ',' || character === '[') && stepsLeft-- === 0)
+    if ((isNumber || character === ',' || character === '[') && stepsLeft-- === 0) {
       throw etcdError('tooManyOperations')
+    }
     if (character === '"') at = findClosingQuote(body, at)
     else if (character === '{') {
       depth += 1
@@ -82,8 +86,9 @@ export function parseObjects(body: string, objectsMax: number): unknown[] {
       ;[text, copied] = ['', at + 1]
     } else if (isNumber) {
       const [number] = /^-?[\d.eE+]*/.exec(body.slice(at, at + 40)) as [string]
-      if (/^-?\d{16,}$/.test(number))
-        [text, copied] = [`${text}${body.slice(copied, at)}"${number}"`, at + number.length]
+      if (/^-?\d{16,}$/.test(number)) {
+        ;[text, copied] = [`${text}${body.slice(copied, at)}"${number}"`, at + number.length]
+      }
       at += number.length - 1
     }
   }
@@ -120,7 +125,8 @@ function showValue(field: Field, value: unknown): unknown {
   const { resolvedType: resolved } = field
   if (resolved instanceof protobuf.Type) return toJson(resolved, value as object)
   if (resolved instanceof protobuf.Enum) return resolved.valuesById[value as number]
-  if (value instanceof Uint8Array)
+  if (value instanceof Uint8Array) {
     return Buffer.from(value.buffer, value.byteOffset, value.length).toString('base64')
+  }
   return is64Bits(field) ? `${value}` : value
 }

@@ -215,8 +215,9 @@ function readComparison(compare: Compare): Comparison {
     { field: 'value', than: toBytes(compare.value ?? []) } as const,
     { field: 'lease', than: toBigInt(compare.lease ?? zero) } as const,
   ][compare.target]
-  if (is === undefined || target === undefined)
+  if (is === undefined || target === undefined) {
     throw new RpcError('invalidArgument', 'A comparison has an unknown result or target')
+  }
   return { range, is, ...target }
 }
 
@@ -272,12 +273,14 @@ function showBranch(etcd: Etcd, request: TxnRequest, { succeeded, results }: Tra
 
 /** @param isInner whether the result is part of a transaction's response. Its header then has only the revision */
 function showResult(etcd: Etcd, request: RequestOp, result: OperationResult, isInner: boolean): object {
-  if (result.type === 'transaction')
+  if (result.type === 'transaction') {
     return { header: {}, ...showBranch(etcd, request.request_txn as TxnRequest, result) }
+  }
   const header = isInner ? { revision: result.revision } : etcd.header(result.revision)
   if (result.type === 'put') return { header, prev_kv: result.previous && showKeyValue(result.previous) }
-  if (result.type === 'delete')
+  if (result.type === 'delete') {
     return { header, deleted: result.count, prev_kvs: result.previous.map((each) => showKeyValue(each)) }
+  }
   const kvs = result.keys.map((each) => showKeyValue(each, !request.request_range?.keys_only))
   return { header, kvs, more: result.hasMore, count: result.count }
 }

@@ -67,8 +67,9 @@ export function maintenanceMethods({ store, header }: Etcd): Methods {
         // `etcdctl endpoint health` lists the alarms, and must notice a hung Corosync.
         const [wasFull] = await Promise.all([node.read(() => hasNoSpace(node)), node.probe()])
         const isChange = changesAlarm(request)
-        if (isChange && alarm !== alarms.noSpace)
+        if (isChange && alarm !== alarms.noSpace) {
           throw new RpcError('unimplemented', 'The only alarm is NOSPACE')
+        }
         const isRaised = action === actions.raise
         if (isChange) await submit.setAlarm(isRaised)
         const isListed = isChange ? wasFull || isRaised : wasFull && action === actions.list
@@ -141,11 +142,12 @@ function* hashKeys(state: StoreState, revision: number): Pausable<number> {
   const hash = createHash('sha256')
   let cost = 0
   for (const found of scan(state, { from: '' }, positionAt(revision + 1))) {
-    if (found !== undefined)
+    if (found !== undefined) {
       hash
         .update(`${[found.key.length, found.value.length, found.modRevision]}`)
         .update(keyBytes(found.key))
         .update(found.value)
+    }
     cost += 1_000 + (found?.value.length ?? 0)
     if (cost < 500_000) continue
     cost = 0

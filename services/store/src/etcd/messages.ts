@@ -67,8 +67,9 @@ export function omitDefaults(type: Type, message: object): object {
     const value = fields[name]
     if (value === undefined || value === null) continue
     if (isDefault(field, value)) fields[name] = undefined
-    else if (resolvedType instanceof protobuf.Type)
+    else if (resolvedType instanceof protobuf.Type) {
       for (const each of (repeated ? value : [value]) as object[]) omitDefaults(resolvedType, each)
+    }
   }
   return message
 }

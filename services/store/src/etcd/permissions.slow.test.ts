@@ -102,7 +102,7 @@ test('foreign keys and leases stay hidden and unchanged, and nobody gets in with
   group,
 }) => {
   const before = await group.node(1).replica.read(({ changes, leases }) => [[...changes], [...leases]])
-  for (const [method, [requests, expected]] of Object.entries(cases))
+  for (const [method, [requests, expected]] of Object.entries(cases)) {
     for (const request of requests) {
       for (const response of await askBoth(group.url(1), 'ann', method, request)) {
         match(response, expected, `${method}: ${response}`)
@@ -113,19 +113,26 @@ test('foreign keys and leases stay hidden and unchanged, and nobody gets in with
         [null, 'user name is empty'],
         ['old', 'invalid auth token'],
         ['fencer', 'permission denied'],
-      ] as const)
-        for (const response of await askBoth(group.url(1), token, method, request))
+      ] as const) {
+        for (const response of await askBoth(group.url(1), token, method, request)) {
           match(response, rejection, `${method}: ${response}`)
+        }
+      }
     }
+  }
   equal(await group.node(1).replica.read(({ changes, leases }) => [[...changes], [...leases]]), before)
 })
 
 test('a reader changes nothing', async ({ group }) => {
   const changing =
     /Put|Delete|Compact|Grant|Revoke|KeepAlive|Alarm|Hash|Snapshot|Lock|Campaign|Proclaim|Resign/
-  for (const [method, [[request = {}]]] of Object.entries(cases).filter(([method]) => changing.test(method)))
-    for (const response of await askBoth(group.url(1), 'reader', method, request))
+  for (const [method, [[request = {}]]] of Object.entries(cases).filter(([method]) =>
+    changing.test(method),
+  )) {
+    for (const response of await askBoth(group.url(1), 'reader', method, request)) {
       match(response, 'denied', `${method}: ${response}`)
+    }
+  }
 })
 
 test('a revocation ends a watch', async ({ group }) => {

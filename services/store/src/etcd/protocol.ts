@@ -197,8 +197,9 @@ let root: protobuf.Root | undefined
 export function readEtcdProtocol(): protobuf.Root {
   if (root !== undefined) return root
   root = new protobuf.Root()
-  for (const text of [keys, server, locks, elections, health])
+  for (const text of [keys, server, locks, elections, health]) {
     protobuf.parse(`syntax = "proto3";${text}`, root, { keepCase: true })
+  }
   root.resolveAll()
   return root
 }

@@ -25,10 +25,11 @@ export class Wakeup {
 
   /** @throws the reason of the call's signal, once it has fired */
   async wait(): Promise<void> {
-    if (!this.#hasRung && !this.#signal.aborted)
+    if (!this.#hasRung && !this.#signal.aborted) {
       await new Promise<void>((resolve) => {
         this.#wake = resolve
       })
+    }
     this.#hasRung = false
     this.#signal.throwIfAborted()
   }

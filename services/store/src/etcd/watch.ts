@@ -104,9 +104,10 @@ class WatchStream {
         const request = reader.take()
         if (request !== undefined) yield* this.#handle(request)
         const isDue = this.#due.size > 0
-        if (isDue)
+        if (isDue) {
           do yield this.#report
           while (this.#isFragmented)
+        }
         // `yield*` would await each step of this generator, even the last, empty one.
         for (const response of this.#reportProgress()) yield response
         if (request === undefined && !isDue) await this.#wakeup.wait()
@@ -136,8 +137,9 @@ class WatchStream {
       range_end: request.range_end,
     })
     if (!new KeyScope(identity).covers(range)) return this.#reject(describe(etcdError('permissionDenied')))
-    if (range.below !== undefined && range.from >= range.below)
+    if (range.below !== undefined && range.from >= range.below) {
       return this.#reject('mvcc: watcher range is empty')
+    }
     const id = toBigInt(request.watch_id) || this.#chooseId()
     if (this.#watchers.has(id)) return this.#reject('mvcc: duplicate watch ID provided on the WatchStream')
     const giveBack = this.#count(watcherBytes + 4 * JSON.stringify(range).length)
@@ -239,8 +241,9 @@ class WatchStream {
     if (!this.#isIntervalOver) return
     this.#isIntervalOver = false
     for (const watcher of this.#watchers.values()) {
-      if (watcher.wantsProgress && watcher.isQuiet && isUpToDate(watcher))
+      if (watcher.wantsProgress && watcher.isQuiet && isUpToDate(watcher)) {
         yield this.#response(watcher.id, {})
+      }
       watcher.isQuiet = true
     }
   }

@@ -68,8 +68,9 @@ export class Revision {
 
   /** Returns whether the key is new. @param lease must exist */
   put(key: Key, value: Uint8Array, lease: bigint | null): boolean {
-    if (typeof key !== 'string' || key === '' || key.length > keyBytesMax || !(value instanceof Uint8Array))
+    if (typeof key !== 'string' || key === '' || key.length > keyBytesMax || !(value instanceof Uint8Array)) {
       reject('bad-request', `A key must have 1 to ${keyBytesMax} bytes, and its value must be bytes`)
+    }
     const { keys, deleted, changes } = this.#state
     const position = keys.get(key)
     const before = position === undefined ? undefined : changes.get(position)

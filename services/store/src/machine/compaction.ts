@@ -17,8 +17,9 @@ const sweptPerEntry = 1_000
 
 /** @throws {Rejection} `compacted`, `future-revision` */
 export function checkRevision({ revision, compacted }: StoreState, wanted: number): void {
-  if (wanted > revision)
+  if (wanted > revision) {
     reject('future-revision', `Revision ${wanted} does not exist yet. The store has revision ${revision}`)
+  }
   if (wanted < compacted) rejectCompacted(wanted, compacted)
 }
 
@@ -80,8 +81,9 @@ export function sweep(state: State, revision: number, ctx: Context): void {
   state.isSweeping = false
   if (state.compacted > revision) mark(state, state.compacted, ctx)
   // Only a later revision frees the last tombstones. But while they fill the memory, no put can make one.
-  else if (ctx.isMemoryFull && state.revision === revision && state.deleted.size > 0)
+  else if (ctx.isMemoryFull && state.revision === revision && state.deleted.size > 0) {
     skipTo(state, revision + 1, ctx)
+  }
 }
 
 function drop(state: State, position: Position): void {

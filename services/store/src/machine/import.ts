@@ -45,8 +45,9 @@ export function importKeys(state: State, input: ImportInput, ctx: Context): numb
   }
   for (const [place, { modRevision, ...put }] of keys.entries()) {
     const { key, lease } = put
-    if (state.keys.has(key))
+    if (state.keys.has(key)) {
       reject('revision-mismatch', `${showKey(key)} exists. Delete it before you import it`)
+    }
     if (lease !== null) getLease(state, lease, caller)
     insertKey(state, ctx, { ...put, by: caller.name }, modRevision, place)
   }
@@ -58,15 +59,19 @@ export function importKeys(state: State, input: ImportInput, ctx: Context): numb
 /** Makes the checks of a part that do not depend on the store's keys. @throws {Rejection} `too-large`, `bad-request` */
 export function checkPart({ settings }: StoreState, { revision, leases, keys }: ImportInput): void {
   const most = settings.keysPerRequestMax
-  if (Math.max(keys.length, leases.length) > most)
+  if (Math.max(keys.length, leases.length) > most) {
     reject('too-large', `One request may import at most ${most} keys, and as many leases`)
-  for (const { key, createRevision, modRevision } of keys)
-    if (createRevision > modRevision || modRevision > revision)
+  }
+  for (const { key, createRevision, modRevision } of keys) {
+    if (createRevision > modRevision || modRevision > revision) {
       reject('bad-request', `${showKey(key)} must have createRevision <= modRevision <= ${revision}`)
+    }
+  }
 }
 
 /** A lease that has keys keeps its owner. @throws {Rejection} `lease-exists` */
 export function checkSameOwner(old: Lease, owner: string): void {
-  if (old.owner !== owner)
+  if (old.owner !== owner) {
     reject('lease-exists', `The lease ${leaseKey(old.id)} exists, and belongs to '${old.owner}'`)
+  }
 }

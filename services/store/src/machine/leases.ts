@@ -60,11 +60,13 @@ export function addLease(
   ctx: Context,
   isImplicit: boolean,
 ): Lease {
-  if (id !== null && (id === 0n || BigInt.asIntN(64, id) !== id))
+  if (id !== null && (id === 0n || BigInt.asIntN(64, id) !== id)) {
     reject('bad-request', `The id of a lease must be a signed number of 64 bits other than 0 (got ${id})`)
+  }
   checkRoom(state, caller, ctx.stateBytesMax)
-  if (id !== null && state.leases.has(leaseKey(id)))
+  if (id !== null && state.leases.has(leaseKey(id))) {
     reject('lease-exists', `The lease ${leaseKey(id)} exists`)
+  }
   // The group never uses a revision twice, even after a restore. So an old client cannot renew a new lease.
   let chosen = id ?? BigInt(ctx.revision) << 10n
   while (state.leases.has(leaseKey(chosen))) chosen += 1n
@@ -75,8 +77,9 @@ export function addLease(
 
 export function renewLease(state: State, lease: Lease, ctx: Context): Lease {
   const { id, ttlMs } = lease
-  if (!(ttlMs >= 1 && ttlMs <= ttlMsMax))
+  if (!(ttlMs >= 1 && ttlMs <= ttlMsMax)) {
     reject('bad-request', `The TTL of a lease must be 1 to ${ttlMsMax} ms (got ${ttlMs})`)
+  }
   if (state.leases.get(leaseKey(id))?.ttlMs !== ttlMs) state.leases.set(leaseKey(id), lease)
   ctx.schedule(leaseTimer(id), { ttlMs }, 'expire', id)
   return lease

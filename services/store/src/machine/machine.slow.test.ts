@@ -92,11 +92,12 @@ test('the error for an existing key says how long the key will exist, but not ho
   for (const [key, until] of [
     ['leased', '2026-01-01T01:10:00.000Z unless it is renewed'],
     ['kept', 'it is deleted'],
-  ] as const)
+  ] as const) {
     throws(
       () => stage.put(key, { condition: 'absent' }),
       ({ message }: Error) => message === `'${key}' exists until ${until}: wait until it is gone`,
     )
+  }
 })
 
 test('a missing key has the numbers 0, but no comparison of its value holds', () => {
@@ -106,8 +107,9 @@ test('a missing key has the numbers 0, but no comparison of its value holds', ()
     return submit.transact({ comparisons, success: [], failure: [], caller: ann }).succeeded
   }
   ok(holds({ field: 'modRevision', is: '=', than: 0 }) && holds({ field: 'lease', is: '=', than: 0n }))
-  for (const operator of ['=', '!=', '<', '>'] as const)
+  for (const operator of ['=', '!=', '<', '>'] as const) {
     is(holds({ field: 'value', is: operator, than: Buffer.from('x') }), false)
+  }
 })
 
 test('a lease deletes its keys in one revision, exactly when it expires', () => {
@@ -193,8 +195,9 @@ test('expired leases with many keys are spread over several log entries', () => 
   const stage = new Stage()
   for (const lease of [1n, 2n, 3n]) {
     stage.submit.grant({ id: lease, ttlMs: 1_000, caller: ann })
-    for (let key = 0; key < 600; key++)
+    for (let key = 0; key < 600; key++) {
       stage.run({ type: 'put', key: `${lease} ${key}`, value: Buffer.from('x'), lease })
+    }
   }
   stage.tick()
   is(stage.keys.length, 600)
@@ -210,8 +213,9 @@ test('only its owner and an operator without restrictions can use a lease', () =
     (caller: Caller) => stage.submit.keepAlive({ id: 1n, caller }),
     (caller: Caller) => stage.submit.revoke({ id: 1n, caller }),
   ]
-  for (const use of uses)
+  for (const use of uses) {
     equal([codeOf(() => use(bob)), codeOf(() => use(root))], ['lease-not-found', 'done'])
+  }
 })
 
 test('a full store refuses puts and leases, but deletes. A compaction then makes room', () => {
@@ -312,11 +316,12 @@ test('only bytes are stored, even if a command bypasses the interfaces', () => {
     codeOf(() => stage.put('a', { value: 'text' as never })),
     'bad-request',
   )
-  for (const key of ['', 'x'.repeat(1_001)])
+  for (const key of ['', 'x'.repeat(1_001)]) {
     is(
       codeOf(() => stage.put(key)),
       'bad-request',
     )
+  }
   is(
     codeOf(() => stage.put('a', { ttlMs: Number.NaN })),
     'bad-request',
@@ -373,22 +378,24 @@ function revisionAfter(timesMs: readonly number[], revision = 1): number {
     revision,
     groupRevision: 1_000 * Date.UTC(2026, 0),
   }
-  for (const timeMs of timesMs)
+  for (const timeMs of timesMs) {
     noticeNewHistory(state, {
       revision: 1_000 * timeMs,
       firstRevision: 1_000 * timeMs,
       schedule() {},
     } as never)
+  }
   is(state.compacted, state.revision)
   return state.revision
 }
 
 test('after a restore, the revision is above all that earlier restores and forces can have used, and has at most 14 digits', () => {
   const timeMs = Date.UTC(2026, 0) + 1_000
-  for (const revision of [1, 9e13])
+  for (const revision of [1, 9e13]) {
     ok(
       revisionAfter([timeMs + 2_000], revision) - revisionAfter([timeMs, timeMs + 1_000], revision) >= 25_000,
     )
+  }
   ok(revisionAfter([Date.UTC(2096, 0)]) < 1e14)
 })
 

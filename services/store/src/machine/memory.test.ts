@@ -37,8 +37,9 @@ test('while the memory is full, a compaction also frees the tombstones of the la
   const stage = new MachineStage(store)
   const caller = { name: 'ann', hasShare: true }
   const value = new Uint8Array(0)
-  for (const key of 'abc')
+  for (const key of 'abc') {
     stage.submit.transact({ ...only({ type: 'put', key, value, lease: null }), caller })
+  }
   stage.setMemoryFull(true)
   stage.submit.deleteFirst({ range: { from: '' }, caller })
   const revision = stage.submit.compact({ revision: stage.state.revision })

@@ -66,11 +66,12 @@ class Model {
     const keys = new Map(before)
     let { revision } = this
     const perform = (each: TransactionStep): unknown => {
-      if (each.type === 'range')
+      if (each.type === 'range') {
         return [
           revision,
           ...naiveRange(each.revision === undefined ? keys : (this.past[each.revision] as Keys), each),
         ]
+      }
       if (each.type === 'transaction') {
         const holds = each.comparisons.every(({ range, than }) => {
           const versions = within(before, range).map(({ version }) => version)
@@ -184,7 +185,7 @@ function checkAccounts({ changes, keys, deleted, attached, leases, bytes, accoun
   equal([bytes, accounts.get('ann')], [expected, expected])
 }
 
-for (const seed of [1, 2, 3])
+for (const seed of [1, 2, 3]) {
   test(`transactions, past reads and compactions agree with the model (seed ${seed})`, () => {
     const [stage, model, dice] = [new MachineStage(store), new Model(), new Dice(seed)]
     const grant = (id: bigint) => stage.submit.grant({ id, ttlMs: 1e9, caller })
@@ -203,8 +204,9 @@ for (const seed of [1, 2, 3])
       }
       const { compacted, revision } = stage.state
       is(revision, model.revision)
-      if (dice.below(20) === 0 && compacted < revision)
+      if (dice.below(20) === 0 && compacted < revision) {
         stage.submit.compact({ revision: revision - dice.below(revision - compacted) })
+      }
       if (dice.below(5) === 0) stage.advance(600)
       const query = dice.query(stage.state)
       const { keys, hasMore, count } = finish(
@@ -228,5 +230,6 @@ for (const seed of [1, 2, 3])
     equal([stage.state.changes.size, stage.state.deleted.size], [stage.state.keys.size, 0])
     checkAccounts(stage.state)
   })
+}
 
 test.run()

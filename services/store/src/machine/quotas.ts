@@ -63,24 +63,27 @@ export const roomAdvice =
   'Old values count, too, so lower store.keepHistoryMs if keys change often. To make room now, delete any unused keys, and let an operator run "quorate kv compact"'
 
 export function checkAlarm({ isAlarmRaised }: StoreState): void {
-  if (isAlarmRaised)
+  if (isAlarmRaised) {
     reject('full', 'An operator has raised the alarm NOSPACE. "etcdctl alarm disarm" clears it')
+  }
 }
 
 /** The request that reaches a quota still succeeds. So the alarm follows from the state, and ends automatically. */
 export function checkRoom(state: StoreState, { name, hasShare }: Caller, stateBytesMax: number): void {
   checkAlarm(state)
   const quota = findQuota(state.settings, stateBytesMax)
-  if (state.bytes >= quota.bytesMax)
+  if (state.bytes >= quota.bytesMax) {
     reject(
       'full',
       `The store has reached its quota of ${quota.bytesMax} bytes (${quota.setting}). ${roomAdvice}`,
     )
+  }
   if (!hasShare) return
   const share = findShare(state.settings, stateBytesMax)
-  if ((state.accounts.get(name) ?? 0) >= share.bytesMax)
+  if ((state.accounts.get(name) ?? 0) >= share.bytesMax) {
     reject(
       'full',
       `'${name}' has reached its share of ${share.bytesMax} bytes (${share.setting}). ${roomAdvice}`,
     )
+  }
 }

@@ -193,11 +193,12 @@ export class ReadBudget {
   /** @throws {Rejection} `too-large` */
   countRows(rows: number): void {
     this.#rows += rows
-    if (this.#rows > this.#rowsMax)
+    if (this.#rows > this.#rowsMax) {
       reject(
         'too-large',
         `One request may read at most ${this.#rowsMax} rows. Use fewer or smaller ranges. ${applied}`,
       )
+    }
   }
 
   /** Counts one row. Returns true if the read should pause. @throws {Rejection} `too-large` */
@@ -249,8 +250,9 @@ export function* readRange(
     if (budget.step()) yield
     if (each === undefined || !passes(each, filter)) continue
     const mayEnd = limit !== undefined && sortBy === 'key' && keys.length > 0
-    if (keys.length === limit || (mayEnd && !budget.tryTake(each, withValue)))
+    if (keys.length === limit || (mayEnd && !budget.tryTake(each, withValue))) {
       return { keys, hasMore: true, count: total }
+    }
     keys.push(mayEnd ? each : budget.take(each, withValue))
   }
   return { keys, hasMore: false, count: total }
@@ -267,11 +269,12 @@ function* sort(
   for (const each of found) {
     if (each !== undefined && passes(each, filter)) keys.push(each)
     if (keys.length > limit + Math.max(limit / 4, rowsPerPause)) keys.sort(order).length = limit + 1
-    if (keys.length > sortedMax)
+    if (keys.length > sortedMax) {
       reject(
         'too-large',
         `At most ${sortedMax} keys can be sorted by anything but their names. Set a lower limit`,
       )
+    }
     if (budget.step()) yield
   }
   return keys.sort(order)

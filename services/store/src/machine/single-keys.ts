@@ -75,12 +75,14 @@ function check(state: StoreState, { key, condition }: DeleteInput, ctx: Timers):
   if (holds(condition, found)) return found
   const data = { revision: found?.modRevision ?? null }
   const fail = (problem: string): never => reject('revision-mismatch', problem, data)
-  if (found === undefined)
+  if (found === undefined) {
     return fail(`There is no key ${showKey(key)}. To create it, put it with If-None-Match: *`)
-  if (condition !== 'absent')
+  }
+  if (condition !== 'absent') {
     fail(
       `${showKey(key)} has revision ${found.modRevision}, not ${condition}: read it again before you change it`,
     )
+  }
   const [expiry] = found.lease === null ? [] : ctx.timesOf(leaseTimer(found.lease))
   const until =
     expiry === undefined ? 'it is deleted' : `${new Date(expiry).toISOString()} unless it is renewed`

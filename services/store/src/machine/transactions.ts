@@ -88,8 +88,9 @@ export const only = (operation: TransactionStep): Transaction => ({
 /** Yields a transaction and all that are nested in it, in both branches. */
 export function* nested(transaction: Transaction): Generator<Transaction> {
   yield transaction
-  for (const each of [...transaction.success, ...transaction.failure])
+  for (const each of [...transaction.success, ...transaction.failure]) {
     if (each.type === 'transaction') yield* nested(each)
+  }
 }
 
 type Step = Exclude<TransactionStep, Transaction>
@@ -116,13 +117,15 @@ function prepare(
     const keys = isOneKey(range) ? 1 : state.keys.count(toBounds(range))
     touchedKeys += keys
     touchedBytes += keys * bytesPerKey
-    if (touchedKeys > most)
+    if (touchedKeys > most) {
       reject('too-large', `One request may compare and change at most ${most} keys. Use smaller ranges`)
-    if (touchedBytes > touchedBytesMax)
+    }
+    if (touchedBytes > touchedBytesMax) {
       reject(
         'too-large',
         `One request may compare and keep at most ${touchedBytesMax} bytes of values. Use fewer keys`,
       )
+    }
   }
   const choose = ({ comparisons, success, failure }: Transaction): Plan => {
     for (const { range, field, than } of comparisons) touch(range, field === 'value' ? than.length : 0)
@@ -168,8 +171,9 @@ function compare(found: Pick<Version, Comparison['field']>, { field, is, than }:
 }
 
 function checkPut(state: StoreState, { key, value, lease }: Put, caller: Caller): void {
-  if ((value === 'keep' || lease === 'keep') && !state.keys.has(key))
+  if ((value === 'keep' || lease === 'keep') && !state.keys.has(key)) {
     reject('not-found', `There is no key ${showKey(key)}`)
+  }
   if (lease !== 'keep' && lease !== null) getLease(state, lease, caller)
 }
 
@@ -181,11 +185,12 @@ export function transact(state: State, input: TransactionInput, ctx: Context): T
   const base = state.revision
   const plan = prepare(state, input, input.caller, ctx.stateBytesMax)
   // A deletion allows growth, which must not let a put slip through.
-  if (ctx.isMemoryFull && flatten(plan).some(({ type }) => type === 'put'))
+  if (ctx.isMemoryFull && flatten(plan).some(({ type }) => type === 'put')) {
     throw ctx.rejection(
       'memory-full',
       `The memory of the group is full. ${roomAdvice}. If the command has an idempotency key, a retry needs a new one`,
     )
+  }
   const revision = new Revision(state, ctx, input.caller.name)
   const perform = (step: Step): number => {
     if (step.type === 'range') return 0

@@ -69,8 +69,8 @@ const ways: Readonly<Record<string, Start>> = {
   'the read of a write through gRPC': grpc(write),
 }
 
-for (const [title, start] of Object.entries(ways))
-  for (const cause of ['disconnect', 'revocation'])
+for (const [title, start] of Object.entries(ways)) {
+  for (const cause of ['disconnect', 'revocation']) {
     test(`${title} stops after a ${cause}`, async () => {
       const disconnect = start(await group.createToken('ann', { role: 'client' }))
       await once(work, 'started')
@@ -80,5 +80,7 @@ for (const [title, start] of Object.entries(ways))
       await stopped
       disconnect()
     })
+  }
+}
 
 test.run()

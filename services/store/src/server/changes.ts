@@ -74,8 +74,9 @@ function showNews(
   const last = lastItems.get(watches)
   const isLast = ({ key, modRevision }: Version, at: number): boolean =>
     key === last?.events[at]?.key && modRevision === last.events[at].modRevision
-  if (last?.progress === progress && last.events.length === events.length && events.every(isLast))
+  if (last?.progress === progress && last.events.length === events.length && events.every(isLast)) {
     return last.item
+  }
   const item = events.map(showChange)
   if (progress !== null) item.push({ type: 'current', revision: progress })
   lastItems.set(watches, { events, progress, item: Object.freeze(item) })
@@ -85,8 +86,9 @@ function showNews(
 /** @throws {Rejection} `compacted`, `future-revision` */
 function checkAfter(state: StoreState, after: number | undefined): void {
   if (after === undefined || after === state.revision) return
-  if (after > state.revision)
+  if (after > state.revision) {
     reject('future-revision', `after must be at most the store's revision ${state.revision} (got ${after})`)
+  }
   checkRevision(state, after + 1)
 }
 

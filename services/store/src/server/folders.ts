@@ -26,7 +26,7 @@ export function* listFolder(
 ): Iterable<PageEntry<FolderItem>> {
   const wanted = text.toLowerCase()
   let next = Buffer.from(cursor, 'base64url').toString('latin1')
-  for (const { from, below } of scope.narrow(prefix).map(toBounds))
+  for (const { from, below } of scope.narrow(prefix).map(toBounds)) {
     for (;;) {
       if (next < from) next = from
       const [found] = state.keys.range({ from: next, below, limit: 1 })
@@ -38,12 +38,14 @@ export function* listFolder(
       if (folder !== null) {
         const count = scope.narrow(folder).reduce((sum, range) => sum + state.keys.count(toBounds(range)), 0)
         yield [after, { type: 'folder', key: showName(folder).key, count }]
-      } else
+      } else {
         yield [
           after,
           showName(key).key.toLowerCase().includes(wanted) ? showItem(state, position) : undefined,
         ]
+      }
     }
+  }
 }
 
 /** Returns the subfolder that contains a key. A name that is not UTF-8 is no folder, because no client could open it. */

@@ -100,11 +100,12 @@ function* measureKept({ keys, changes, leases }: StoreState, { from, below }: Ke
     bytes += estimateLeaseBytes(lease)
     yield
   }
-  for (const range of [{ below: from }, ...(below === undefined ? [] : [{ from: below }])])
+  for (const range of [{ below: from }, ...(below === undefined ? [] : [{ from: below }])]) {
     for (const [, position] of keys.range(range)) {
       bytes += estimateKeyBytes(position, changes.get(position) as KeyWrite)
       yield
     }
+  }
   return bytes
 }
 

@@ -110,8 +110,9 @@ export class KeyValueStore {
     isDryRun = false,
   ): Promise<{ deleted: number; remaining: number }> {
     new KeyScope(identity).check(range)
-    if (isDryRun)
+    if (isDryRun) {
       return this.node.read(({ keys }) => ({ deleted: 0, remaining: keys.count(toBounds(range)) }))
+    }
     return this.#submit(true, () => submit.deleteFirst({ range, caller: callerOf(identity) }))
   }
 
@@ -179,8 +180,9 @@ export class KeyValueStore {
 /** Checks the value of a single key. @throws {RequestError} `body-too-large` */
 export function checkValue({ state }: StoreNode, value: Uint8Array): void {
   const { requestBytesMax } = state.settings
-  if (value.length > requestBytesMax)
+  if (value.length > requestBytesMax) {
     throw new RequestError(413, 'body-too-large', `The body must have at most ${requestBytesMax} bytes`)
+  }
 }
 
 /** Checks the names in all branches, so that a rejection tells nothing about the keys. */
@@ -194,18 +196,20 @@ function check(
   let isLarge = false
   let keys = 0
   let keptBytes = 0
-  for (const { comparisons, success, failure } of nested(transaction))
+  for (const { comparisons, success, failure } of nested(transaction)) {
     for (const each of [...comparisons, ...success, ...failure]) {
       const type = 'type' in each ? each.type : 'comparison'
       if ('success' in each) continue
-      if ('key' in each && each.key.length > keyBytesMax)
+      if ('key' in each && each.key.length > keyBytesMax) {
         reject('bad-request', `A key may have at most ${keyBytesMax} bytes (got ${each.key.length})`)
+      }
       if ('key' in each && each.value === 'keep') keptBytes += countKeptBytes(node.state, each)
       const range = 'key' in each ? oneKey(each.key) : each.range
       scope?.check(range)
       isChange ||= type === 'put' || type === 'delete'
       isLarge ||= type !== 'range' && (!isOneKey(range) || ++keys > fewKeys)
     }
+  }
   return { isChange, isLarge: isLarge || keptBytes > fewBytes }
 }
 

@@ -67,12 +67,13 @@ function checkSize({ state }: StoreNode, puts: readonly ReturnType<typeof readCo
     (sum, { key, value }) => sum + value.length + (puts.length > 1 ? key.length : 0),
     0,
   )
-  if (bytes > requestBytesMax)
+  if (bytes > requestBytesMax) {
     throw new RequestError(
       413,
       'too-large',
       `The keys and values of a request must have at most ${requestBytesMax} bytes (got ${bytes})`,
     )
+  }
 }
 
 /** A misspelt owner could renew none of its leases. @throws {RequestError} `bad-request` */
@@ -318,8 +319,9 @@ export const queries = {
     result: z.void(),
     async run({ replaces, ...growth }, { context, node, identity }) {
       const replaced = replaces === undefined ? null : withPrefix(encodeKey(replaces))
-      if (replaced !== null && hasShare(identity))
+      if (replaced !== null && hasShare(identity)) {
         throw new RequestError(403, 'forbidden', 'Replacing keys needs the role operator, without prefixes')
+      }
       await node.read((state) =>
         context.finish(checkGrowth(node, state, { ...growth, replaced }, callerOf(identity))),
       )

@@ -75,8 +75,9 @@ export function* scanKeys(
   state: StoreState,
   { ranges, revision, first }: KeySelection,
 ): Iterable<StoredKey | undefined> {
-  for (const range of ranges)
+  for (const range of ranges) {
     yield* scan(state, first > range.from ? { ...range, from: first } : range, positionAt(revision + 1))
+  }
 }
 
 export function* listKeys(
@@ -84,11 +85,12 @@ export function* listKeys(
   state: StoreState,
   selection: KeySelection,
 ): Iterable<PageEntry<KeyValue>> {
-  for (const found of scanKeys(state, selection))
+  for (const found of scanKeys(state, selection)) {
     yield found && [
       `${selection.revision}.${keyBytes(found.key).toString('base64url')}`,
       showEntry(replica, state, found),
     ]
+  }
 }
 
 export function* listHistory(

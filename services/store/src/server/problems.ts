@@ -32,15 +32,17 @@ export function monitorStore(node: StoreNode): void {
   })
   node.addProblems(function* () {
     const { bytesMax, setting } = find(findShare)
-    for (const [name, bytes] of node.state.accounts)
+    for (const [name, bytes] of node.state.accounts) {
       for (const problem of checkQuota(
         'share',
         `The share of '${name}' in the store`,
         bytes,
         bytesMax,
         `${hint} ${setting}`,
-      ))
+      )) {
         yield { ...problem, subject: { kind: 'identities', name } }
+      }
+    }
   })
 }
 

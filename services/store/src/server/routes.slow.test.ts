@@ -248,8 +248,9 @@ test('the longest key that is not UTF-8 can be exported and imported', async ({ 
     [0, 400],
     [1_001, 400],
     [1_000, 200],
-  ] as const)
+  ] as const) {
     is(await putAll(contentOf(bytes)), status)
+  }
   const [listed] = (await visitor.ask(1, 'POST /queries/store/list')).body.result?.items ?? []
   is(await putAll({ key: listed?.key, keyBase64: listed?.keyBase64, value: '' }), 200)
 })
@@ -286,8 +287,9 @@ test('a node without a majority returns its last state only on request', async (
 test('a reader can only read keys, a client can also change them, and the log names the client', async () => {
   const options = { ...patient, insecure: false }
   const group = await DevGroup.open(storeService, options)
-  for (const role of ['reader', 'client'] as const)
+  for (const role of ['reader', 'client'] as const) {
     await group.createToken(`the-${role}`, { role, token: role })
+  }
   const statusOf = async (method: string, token: string): Promise<number> => {
     const headers = { authorization: `Bearer ${token}` }
     return (await fetch(`${group.url(1)}/keys/a`, { method, headers })).status
@@ -296,8 +298,9 @@ test('a reader can only read keys, a client can also change them, and the log na
     ['PUT', 403, 201],
     ['GET', 200, 200],
     ['DELETE', 403, 200],
-  ] as const)
+  ] as const) {
     equal([await statusOf(method, 'reader'), await statusOf(method, 'client')], [reader, client], method)
+  }
   const logged = [...group.node(1).replica.history.entries()]
     .reverse()
     .flatMap(({ records }) => records)

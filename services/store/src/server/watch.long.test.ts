@@ -74,8 +74,9 @@ test('a previous value is from the revision before, however often a transaction 
     ({ type: 'put', key: 'a', value: Buffer.from(text), lease: null, withPrevious: false }) as const
   const remove = { type: 'delete', range: { from: 'a' }, withPrevious: false } as const
   const caller = { name: 'ann', hasShare: false }
-  for (const success of [[put('old')], [remove, put('new'), remove]])
+  for (const success of [[put('old')], [remove, put('new'), remove]]) {
     await replica.submit.transact({ comparisons: [], success, failure: [], caller })
+  }
   const watches = new Watches(group.node(1).service)
   const news = watches.open({ ranges: [{ from: 'a' }], from: 3, withPrevious: true, wake() {} }).next()
   watches.close()

@@ -56,8 +56,9 @@ test('a watch wakes once for its own changes, and never for others or their comp
   await waitUntil(() => watches.state.intact === 4)
   equal([own.wakes, own.watch.progress], [[], 4])
   for (const key of ['a/1', 'a/2']) await transact(put(key))
-  for (const { wakes, watch, read } of [own, twin])
+  for (const { wakes, watch, read } of [own, twin]) {
     equal([wakes, watch.progress, read()], [['a/'], null, ['a/1 5', 'a/2 6']])
+  }
   equal(closed.wakes, [])
 })
 

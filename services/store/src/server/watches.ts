@@ -178,9 +178,9 @@ export class Watch {
       return { type: 'compacted', compacted: state.compacted }
     }
     const events = this.#read(state, oldest, bytesMax)
-    if (this.#next > state.revision)
+    if (this.#next > state.revision) {
       this.#status = this.#watches.join(this, this.#rangesId, this.#options.ranges)
-    else if (events.length === 0) setImmediate(this.#options.wake)
+    } else if (events.length === 0) setImmediate(this.#options.wake)
     return events.length === 0 ? null : { type: 'events', events, isFragment: this.#within !== null }
   }
 
@@ -252,8 +252,9 @@ function readBefore(
 ): KeyValue | undefined {
   const start = positionAt(revisionAt(position))
   let first = change
-  while (first.previous !== null && first.previous >= start && !known.has(first.previous))
+  while (first.previous !== null && first.previous >= start && !known.has(first.previous)) {
     first = state.changes.get(first.previous) as KeyWrite
+  }
   const { previous } = first
   const before = previous !== null && previous >= start ? known.get(previous) : readPrevious(state, first)
   known.set(position, before)

@@ -17,8 +17,9 @@ export const describeApplication = (_file?: string): string | undefined => undef
 /** @param url may be relative to the page, such as `/api` @throws {TypeError} `url` is not a URL of HTTP or HTTPS */
 export function openTransport(url: string): Transport {
   const { protocol, origin, pathname } = new URL(url, (globalThis as { location?: URL }).location?.href)
-  if (!['http:', 'https:'].includes(protocol))
+  if (!['http:', 'https:'].includes(protocol)) {
     throw new TypeError(`In a browser, the URL of a node must start with http: or https: (got '${url}')`)
+  }
   const root = origin + pathname.replace(/\/$/, '')
   return {
     send(message) {

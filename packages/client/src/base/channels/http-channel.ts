@@ -111,8 +111,9 @@ function encode({ request, credentials }: Attempt): Message {
   const headers: Record<string, string> = token === undefined ? {} : { authorization: `Bearer ${token}` }
   if (call !== undefined) {
     headers['content-type'] = (call.typed ? typedJson : plainJson).mediaType
-    for (const [option, name] of headerNames)
+    for (const [option, name] of headerNames) {
       if (call[option] !== undefined) headers[name] = `${call[option]}`
+    }
     return { method, path: protectNames(path + formatQuery(call)), headers, body: body as string }
   }
   if (body !== undefined) headers['content-type'] = plainJson.mediaType

@@ -123,7 +123,7 @@ const lastFrames: Record<string, readonly [frames: string, code: number]> = {
   'fragments that are too long together': ['01 01 78 80 7f 0000000006400000', 1009],
 }
 
-for (const [name, [frames, code]] of Object.entries(lastFrames))
+for (const [name, [frames, code]] of Object.entries(lastFrames)) {
   test(`after ${name}, the client closes with ${code}, and delivers nothing`, async () => {
     using ends = await connect()
     const peerClosed = once(ends.peer, 'close')
@@ -131,6 +131,7 @@ for (const [name, [frames, code]] of Object.entries(lastFrames))
     is(await Promise.race([ends.next(), ends.closed.then(() => null)]), null)
     is((await peerClosed)[0], code)
   })
+}
 
 test('a client that cannot send keeps only the last pong', async () => {
   using ends = await connect()
@@ -149,7 +150,7 @@ for (const header of [
   'Upgrade: h2c',
   'Sec-WebSocket-Extensions: permessage-deflate',
   'Sec-WebSocket-Protocol: chat',
-])
+]) {
   test(`an upgrade with ${header} is rejected`, async () => {
     const server = createServer()
     new WebSocketServer({ server })
@@ -158,6 +159,7 @@ for (const header of [
     using ends = await open(server)
     match(await Promise.race([ends.closed, ends.next()]), `${header.split(':')[0]}`)
   })
+}
 
 test('a connection that breaks within a frame is reported', async () => {
   using ends = await connect()
@@ -175,7 +177,7 @@ test('an upgrade without the right accept key is rejected', async () => {
 })
 
 // A balancer also responds with 502 if one of its nodes is down. So a single one is no reason for a warning.
-for (const status of [403, 502])
+for (const status of [403, 502]) {
   test(`if handshakes have the status ${status}, calls use HTTP, and the client warns once`, async () => {
     let handshakes = 0
     const server = createServer(({ headers }, response) => {
@@ -212,8 +214,9 @@ for (const status of [403, 502])
       server.close().closeAllConnections()
     }
   })
+}
 
-for (const trouble of ['stalls', 'resets a connection'])
+for (const trouble of ['stalls', 'resets a connection']) {
   test(`if a node ${trouble} during handshakes, the client blames no proxy`, async () => {
     const resumed = new EventEmitter()
     let isStalling = trouble === 'stalls'
@@ -247,5 +250,6 @@ for (const trouble of ['stalls', 'resets a connection'])
       server.close().closeAllConnections()
     }
   })
+}
 
 test.run()

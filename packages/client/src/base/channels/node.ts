@@ -102,8 +102,9 @@ export class Node {
 
   /** Aborts the attempts that would wait for news at this node. */
   abandon(): void {
-    for (const attempt of this.#attempts.keys())
+    for (const attempt of this.#attempts.keys()) {
       if (attempt.timeouts.kind === 'wait') attempt.abort('another request to this node has failed')
+    }
   }
 
   close(): void {
@@ -138,8 +139,9 @@ export class Node {
   }
 
   #chooseChannel(): WebSocketChannel | HttpChannel {
-    if (this.#upgradeAtMs === null)
+    if (this.#upgradeAtMs === null) {
       return this.#webSocket?.isRetired === false ? this.#webSocket : this.#upgrade()
+    }
     if (performance.now() >= this.#upgradeAtMs) {
       this.#upgradeAtMs = performance.now() + this.#upgradeRetryMs
       this.#upgrade()
@@ -164,10 +166,13 @@ export class Node {
     if (isBroken) channel.retire()
     // Later calls may have started another handshake meanwhile.
     else if (!this.#webSocket?.hasOpened) this.#preferHttp(channel)
-    for (const attempt of channel.takeUnsent())
-      if (probed instanceof NoResponse)
+    for (const attempt of channel.takeUnsent()) {
+      if (probed instanceof NoResponse) {
         attempt.settle(new NoResponse(probed.message, false, probed.isAccepted))
-      else this.#http.send(attempt)
+      } else {
+        this.#http.send(attempt)
+      }
+    }
   }
 
   /** A handshake also fails if a node is slow or down. That is worth a warning only if it keeps happening. */

@@ -53,12 +53,15 @@ export function systemTrust(): SecureContext {
 export function createClientContext({ ca, cert, key }: TlsOptions): SecureContext {
   const trusted = ca === undefined ? undefined : Buffer.from(ca).toString()
   // Node.js would ignore such a value. If it is empty, the client would trust all public CAs instead.
-  if (trusted?.search(certificate) === -1)
+  if (trusted?.search(certificate) === -1) {
     throw new TypeError(`The CA must be a certificate in PEM (got ${trusted.length} characters without one)`)
-  if (cert === undefined && key === undefined)
+  }
+  if (cert === undefined && key === undefined) {
     return trusted === undefined ? systemTrust() : createSecureContext({ ca: trusted })
-  if (cert === undefined || key === undefined)
+  }
+  if (cert === undefined || key === undefined) {
     throw new TypeError('A client certificate needs both `cert` and `key`')
+  }
   const trust = trusted === undefined ? readSystemTrust() : { ca: trusted }
   try {
     return createPairContext({ ...trust, cert: Buffer.from(cert), key: Buffer.from(key) })
@@ -75,15 +78,17 @@ export function createClientContext({ ca, cert, key }: TlsOptions): SecureContex
 export function createPairContext(
   options: SecureContextOptions & { readonly cert: Buffer; readonly key: Buffer },
 ): SecureContext {
-  if (!new X509Certificate(options.cert).checkPrivateKey(createPrivateKey(options.key)))
+  if (!new X509Certificate(options.cert).checkPrivateKey(createPrivateKey(options.key))) {
     throw new Error('the key belongs to another certificate')
+  }
   return createSecureContext(options)
 }
 
 function readSystemTrust(): SecureContextOptions {
   const { SSL_CERT_FILE: named, SSL_CERT_DIR: namedFolders, NODE_EXTRA_CA_CERTS: extra } = process.env
-  if (named && !existsSync(named))
+  if (named && !existsSync(named)) {
     throw new Error(`SSL_CERT_FILE must name a file of certificates (got '${named}', which does not exist)`)
+  }
   const files = named ? [named] : existing(usualFiles).slice(0, 1)
   const folders = existing((namedFolders || usualFolder).split(delimiter))
   const extras = existing(extra ? [extra] : [])

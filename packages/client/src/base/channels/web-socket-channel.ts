@@ -203,19 +203,20 @@ export class WebSocketChannel implements Channel {
     } else if (type === 'stream') {
       call.wake = () => {}
       call.attempt.startStream(url, this.#read(call))
-    } else if (type === 'end')
+    } else if (type === 'end') {
       this.#end(call, 'the node has cancelled the call', status === 401 ? Interruption : NoResponse)
-    else if (call.wake === null) call.attempt.noteProgress()
+    } else if (call.wake === null) call.attempt.noteProgress()
     else call.wake()
   }
 
   async *#read(call: OpenCall): AsyncGenerator<string> {
     let readBytes = 0
     while (call.text !== '' || this.#calls.get(call.id)) {
-      if (call.text === '')
+      if (call.text === '') {
         await new Promise<void>((resolve) => {
           call.wake = resolve
         })
+      }
       const part = call.text
       call.text = ''
       readBytes += countBytes(part)

@@ -230,19 +230,21 @@ function play(setting: Setting, steps: readonly Step[]): string[] {
       client: { all: nodes.slice(0, urls), current, hasMetNode },
     }
     let decision = decide(Object.freeze(state), ended, seconds * 1000)
-    if (decision.action === 'renew-credentials' && !setting.hasNewCredentials)
+    if (decision.action === 'renew-credentials' && !setting.hasNewCredentials) {
       decision = decide(decision.state, ended, seconds * 1000)
+    }
     state = decision.state
     return describe(decision)
   })
 }
 
-for (const [name, [setting, ...steps]] of Object.entries(rows))
+for (const [name, [setting, ...steps]] of Object.entries(rows)) {
   test(name, () =>
     equal(
       play(setting, steps),
       steps.map(([, , expected]) => expected),
     ),
   )
+}
 
 test.run()

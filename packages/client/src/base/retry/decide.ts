@@ -100,8 +100,9 @@ export function decide(before: RetryState, result: AttemptResult, nowMs: number)
   const { reply } = result
   const response = findResponse(result)
   // C3.1
-  if (response !== null && (hasResult(response) || response.stream))
+  if (response !== null && (hasResult(response) || response.stream)) {
     return { action: 'return', state: before }
+  }
 
   const state: RetryState = {
     ...before,
@@ -118,12 +119,13 @@ export function decide(before: RetryState, result: AttemptResult, nowMs: number)
   // C3.2
   if (reply instanceof Interruption && nowMs < terms.untilMs) return { action: 'repeat', state }
   const doubt = findCredentialDoubt(reply)
-  if (doubt !== null && before.credentials === 'kept')
+  if (doubt !== null && before.credentials === 'kept') {
     return {
       action: 'renew-credentials',
       isDenied: doubt === 'denied',
       state: { ...state, credentials: 'renewed' },
     }
+  }
 
   // C3.4
   if (response === null) return moveOn(state, result, null, nowMs)
@@ -138,8 +140,9 @@ export function decide(before: RetryState, result: AttemptResult, nowMs: number)
       if (state.numbering === 'renumbered' || state.outcome === 'unknown') return { action: 'return', state }
       return { action: 'repeat', state: { ...state, numbering: 'renumbered' } }
     case 'search':
-      if (state.rejections + 1 >= Math.max(searchAttemptsMin, result.client.all.length))
+      if (state.rejections + 1 >= Math.max(searchAttemptsMin, result.client.all.length)) {
         return { action: 'return', state }
+      }
       return moveOn(state, result, response, nowMs)
     case 'insist':
       return moveOn(state, result, response, nowMs)
@@ -180,8 +183,9 @@ function moveOn(
   const alone: RetryState = { ...before, route: { name: 'searching', node }, suspect: before.suspect ?? node }
   const state = recordFailure(isOverdue ? alone : before, result, rejection !== null, nowMs)
   const leavesNode = rejection === null && !isOverdue
-  if (isOver(state, result, nowMs))
+  if (isOver(state, result, nowMs)) {
     return { action: 'give-up', state, leavesNode, response: rejection ?? findForeignError(state, result) }
+  }
   return { action: 'move-on', state, leavesNode, pauseMs: choosePauseMs(state, result, nowMs) }
 }
 
@@ -199,8 +203,9 @@ function recordFailure(
     if (isFromNode(reply) || isUnavailable(reply.status)) cause ??= reply
     else foreign.set(node, reply)
   }
-  if (route.name === 'searching' || (route.name === 'following' && isRejection))
+  if (route.name === 'searching' || (route.name === 'following' && isRejection)) {
     route = { name: 'searching', node }
+  }
   const rejections = before.rejections + (isRejection ? 1 : 0)
   const state = { ...before, failures: before.failures + 1, rejections, route, cause, foreign }
   return { ...state, stall: updateStall(state.stall, node, readStallSign(state, result), nowMs) }

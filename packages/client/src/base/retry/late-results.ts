@@ -23,8 +23,9 @@ export class LateResults {
 
   add({ node, attempt }: EndedAttempt): void {
     // A call without a deadline must not collect attempts for ever.
-    while (this.#attempts[0] !== undefined && isOverdue(this.#attempts[0]))
+    while (this.#attempts[0] !== undefined && isOverdue(this.#attempts[0])) {
       this.#attempts.shift()?.abort('the call has moved on')
+    }
     this.#attempts.push(attempt)
     void attempt.outcome.then((reply) => {
       if (!(reply instanceof NoResponse) && hasResult(reply)) this.#resolve({ node, attempt, reply })

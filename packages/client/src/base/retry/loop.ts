@@ -189,8 +189,9 @@ export class RetryLoop {
 
   #finish({ node, attempt, reply }: EndedAttempt): FinalResponse {
     const { outcome, suspect } = this.#state
-    if (suspect !== null && suspect !== node)
+    if (suspect !== null && suspect !== node) {
       this.#nodes.leave(suspect, 'another node has renewed a lease sooner')
+    }
     // With the spread first, this line would take a tenth of the client's CPU time.
     return {
       node,
@@ -213,8 +214,9 @@ export class RetryLoop {
 
   #giveUp(ended: EndedAttempt, { leavesNode, response }: Decision & { action: 'give-up' }): FinalResponse {
     this.#leave(ended, leavesNode)
-    if (response === null)
+    if (response === null) {
       throw this.#createError('unavailable', `No node could respond. ${this.#nodes.problems}`)
+    }
     if (!isFromNode(response)) throw errorOf({ ...response, outcome: this.#state.outcome })
     return this.#finish(ended)
   }

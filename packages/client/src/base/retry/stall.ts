@@ -37,8 +37,9 @@ export function updateStall(stall: Stall, node: Node, sign: StallSign, nowMs: nu
   if (sign === 'waiting') return credit(stall, node, nowMs)
   const untilMs = stall.creditedUntilMs.get(node)
   if (untilMs === undefined) return stall
-  if (sign === 'no-quorum' && stall.phase === 'detection')
+  if (sign === 'no-quorum' && stall.phase === 'detection') {
     return credit({ ...stall, phase: 'handshake' }, node, nowMs)
+  }
   if (sign !== 'unrelated' && nowMs < untilMs) return stall
   return { ...stall, creditedUntilMs: new Map([...stall.creditedUntilMs].filter(([each]) => each !== node)) }
 }

@@ -14,8 +14,9 @@ const root = (): Request => ({ method: 'GET', path: '/' })
 
 /** Yields only the events that the node has sent. */
 async function* followRoot(nodes: Nodes, signal: AbortSignal, options?: FollowOptions) {
-  for await (const event of follow(nodes, root, { ...options, signal }))
+  for await (const event of follow(nodes, root, { ...options, signal })) {
     if (event.event !== 'open') yield event
+  }
 }
 
 test('an event may contain line separators, which JSON does not escape', async () => {

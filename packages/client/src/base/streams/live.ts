@@ -118,8 +118,9 @@ export class LiveValues {
     end.abort()
     throwIfAborted(signal)
     if (nodes.closed.aborted) throw inDoubt(nodes.closed.reason)
-    if (!isSynced)
+    if (!isSynced) {
       throw new ServiceError('unavailable', `No node has updated the live values. ${nodes.problems}`)
+    }
   }
 }
 
@@ -262,7 +263,7 @@ class LiveValue implements Live<unknown> {
   }
 
   notify(): void {
-    for (const listener of this.#listeners)
+    for (const listener of this.#listeners) {
       try {
         listener()
       } catch (error) {
@@ -271,6 +272,7 @@ class LiveValue implements Live<unknown> {
           throw error
         })
       }
+    }
   }
 
   /** Keeps Vue from wrapping this object in a proxy, which could not reach its private fields. */

@@ -22,10 +22,11 @@ export async function* readAhead<Item extends { readonly key: string }>(
   let makeRoom = (): void => {}
   const read = async (): Promise<void> => {
     for await (const item of open(reading.signal)) {
-      if (unread.size >= unreadMax && !unread.has(item.key) && !reading.signal.aborted)
+      if (unread.size >= unreadMax && !unread.has(item.key) && !reading.signal.aborted) {
         await new Promise<void>((resolve) => {
           makeRoom = resolve
         })
+      }
       unread.set(item.key, item)
       wake()
     }
@@ -44,11 +45,13 @@ export async function* readAhead<Item extends { readonly key: string }>(
         unread.delete(next.key)
         makeRoom()
         yield next
-      } else if (hasEnded) return await end
-      else
+      } else if (hasEnded) {
+        return await end
+      } else {
         await new Promise<void>((resolve) => {
           wake = resolve
         })
+      }
     }
   } finally {
     reading.end()

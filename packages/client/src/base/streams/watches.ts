@@ -159,9 +159,10 @@ export const hasRows = ({ items: [first], isWhole }: Batch): boolean =>
 function trackKeys(keys: Set<string>, rows: readonly Change[], isWhole: boolean): readonly Change[] {
   if (isWhole) for (const { key } of rows) keys.delete(key)
   const changes = isWhole ? [...Array.from(keys, (key) => ({ key, after: undefined })), ...rows] : rows
-  for (const { key, after } of changes)
+  for (const { key, after } of changes) {
     if (after === undefined) keys.delete(key)
     else keys.add(key)
+  }
   return changes
 }
 
@@ -190,8 +191,8 @@ export async function* readBatches(
       position = id
       yield { items: items.splice(0), isWhole, position, url }
       isWhole = false
-    } else if (event === 'item')
+    } else if (event === 'item') {
       yield { items: [{ name: event, data: codec.decode(data) }], isWhole: false, position: undefined, url }
-    else if (event !== 'missed') items.push({ name: event, data: codec.decode(data) })
+    } else if (event !== 'missed') items.push({ name: event, data: codec.decode(data) })
   }
 }

@@ -145,7 +145,7 @@ for (const [missed, runs] of [
   ['skip', ['03-28T16:00']],
   ['once', ['03-28T15:00', '03-28T16:00']],
   ['all', ['03-28T13:00', '03-28T14:00', '03-28T15:00', '03-28T16:00']],
-] as const)
+] as const) {
   test(`the policy '${missed}' makes up for ${runs.length - 1} of three missed runs`, () => {
     const group = new Group()
     group.submit('every', { cron: '0 * * * *', missed })
@@ -153,6 +153,7 @@ for (const [missed, runs] of [
     group.pass(hourMs)
     assert.equal(group.runs, runs)
   })
+}
 
 test('a timer makes up for missed runs even if a single search finds only some of them', () => {
   const [all, once] = [new Group(), new Group()]
@@ -215,7 +216,7 @@ test('a cron timer still fires after the clock was set back by ten days', () => 
 })
 
 test('a cron timer still fires after the clock was set back several times without a run in between', () => {
-  for (const missed of ['once', 'all'] as const)
+  for (const missed of ['once', 'all'] as const) {
     for (const smallSteps of [[2], [2, 4]]) {
       const group = new Group()
       group.submit('every', { cron: '0 * * * *', missed })
@@ -225,10 +226,11 @@ test('a cron timer still fires after the clock was set back several times withou
       group.pass(hourMs)
       assert.equal(group.runs, ['03-28T13:00', '03-18T14:00'], `${missed}, ${smallSteps}`)
     }
+  }
 })
 
 test('a cron timer waits for the time in `after`, even if the clock is set back meanwhile', () => {
-  for (const missed of ['once', 'all'] as const)
+  for (const missed of ['once', 'all'] as const) {
     for (const setBackMs of [5000, 4 * hourMs]) {
       const group = new Group()
       group.submit('every', { cron: '0 * * * *', missed, after: startMs + 5 * hourMs })
@@ -237,6 +239,7 @@ test('a cron timer waits for the time in `after`, even if the clock is set back 
       group.pass(3 * hourMs + setBackMs)
       assert.equal(group.runs, ['03-28T18:00'])
     }
+  }
 })
 
 test('a cron timer repeats no run after the clock was set back by half an hour', () => {
@@ -254,7 +257,7 @@ test('a timer makes up for missed runs even if the clock is set back before it f
   for (const [missed, runs] of [
     ['once', ['03-28T16:00']],
     ['all', ['03-28T13:00', '03-28T14:00', '03-28T15:00', '03-28T16:00']],
-  ] as const)
+  ] as const) {
     for (const setBackMs of [5000, 4 * hourMs]) {
       const group = new Group()
       group.submit('every', { cron: '0 * * * *', missed })
@@ -266,6 +269,7 @@ test('a timer makes up for missed runs even if the clock is set back before it f
       group.pass(hourMs)
       assert.equal(group.runs, [...runs, '03-28T17:00'])
     }
+  }
 })
 
 test("with the policy 'all', a timer needs no new search if the clock is set back by half an hour", () => {
@@ -327,8 +331,9 @@ test('nextCronTimes returns the times at which a timer fires', () => {
 
 test('an expression with a wildcard is refused quickly if daylight saving time skips all of its times', () => {
   // If each search took seconds, this test would exceed the time limit of its file.
-  for (let minute = 2; minute < 59; minute++)
+  for (let minute = 2; minute < 59; minute++) {
     assert.not(isCron(`*/${minute} 2 * 3 7L`, 'Europe/Berlin'), `${minute}`)
+  }
   assert.ok(isCron('* 2 29 3 *', 'Europe/Berlin'))
   assert.ok(isCron('@daily', 'Europe/Berlin'))
 })
@@ -343,8 +348,9 @@ test('isCron tells which expressions can be used', () => {
     ['0 2 * * *', 'Europe/Nowhere'],
     ['0 2 * * *', ''],
     ['*/10 * * * * *', 'Europe/Berlin'],
-  ] as const)
+  ] as const) {
     assert.not(isCron(expression, timeZone), expression)
+  }
 })
 
 test('cronProblem says why an expression cannot be used', () => {
@@ -353,8 +359,9 @@ test('cronProblem says why an expression cannot be used', () => {
     ['0 2 * *', /must have 5 fields.*got 4/],
     ['@reboot', /'@reboot' is not supported/],
     ['0 0 31 2 *', /no time in the future/],
-  ] as const)
+  ] as const) {
     assert.match(cronProblem(expression) ?? '', problem)
+  }
   assert.match(cronProblem('0 0 2 * * *', 'Europe/Berlin') ?? '', /must have 5 fields.*got 6/)
   assert.match(cronProblem('0 2 * * *', 'Berlin') ?? '', /^The time zone .*'Berlin'/)
   assert.is(cronProblem('0 0 2 * * *'), undefined)

@@ -98,8 +98,9 @@ export function restartCron(cron: CronSchedule, beforeMs: number, nowMs: number)
 export function searchCron({ key, sequence, cron }: CronTimer): CronTimes {
   const { expression, timeZone, searchedMs } = cron
   const times = nextCronTimes(expression, { timeZone, after: searchedMs, max: timesPerSearch })
-  if (times.length === 0 && cron.times.length === 0)
+  if (times.length === 0 && cron.times.length === 0) {
     throw new Error(`The cron expression '${expression}' has no time in the future`)
+  }
   return { key, sequence, searchedMs, times }
 }
 

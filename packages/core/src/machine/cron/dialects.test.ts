@@ -53,7 +53,7 @@ const dialects: Readonly<Record<string, readonly (readonly [given: string, ...me
   ],
 }
 
-for (const [dialect, cases] of Object.entries(dialects))
+for (const [dialect, cases] of Object.entries(dialects)) {
   test(`a schedule of ${dialect} is refused with the expressions that were probably meant`, () => {
     for (const [given, ...meant] of cases) {
       assert.throws(() => nextCronTimes(given), given)
@@ -61,6 +61,7 @@ for (const [dialect, cases] of Object.entries(dialects))
       for (const each of meant) assert.is(cronProblem(each), undefined)
     }
   })
+}
 
 test('intervals, dates and a stray `?` are refused', () => {
   for (const [given, problem] of [
@@ -68,8 +69,9 @@ test('intervals, dates and a stray `?` are refused', () => {
     ['@every 5m', /is an interval/],
     ['2099-01-01T02:00:00Z', /time of day with colons/],
     ['? 2 * * *', /'\?' in a field other than day and weekday/],
-  ] as const)
+  ] as const) {
     assert.match(cronProblem(given) ?? '', problem)
+  }
 })
 
 test('outside of UTC, an expression with seconds is refused with its five fields', () => {
@@ -88,8 +90,9 @@ test('expressions that all dialects read alike are accepted', () => {
     ['0 */5 * * * *', '*/5 * * * *'],
     ['0 30 * * * *', '30 * * * *'],
     ['0 2 * * THU', '0 2 * * 4'],
-  ] as const)
+  ] as const) {
     assert.equal(nextCronTimes(given, { after, max: 3 }), nextCronTimes(same, { after, max: 3 }), given)
+  }
 })
 
 test.run()

@@ -33,10 +33,12 @@ export function dialectProblem(expression: string, timeZone: string): Problem {
   const text = expression.trim()
   const [, inner] = /^cron\((.*)\)$/.exec(text) ?? []
   const parts = (inner ?? text).split(/\s+/)
-  if (/^(rate\(|@every\b)/.test(text))
+  if (/^(rate\(|@every\b)/.test(text)) {
     return "is an interval. Use a duration instead, such as a job's `every` or a timer's `afterMs`"
-  if (/^(CRON_)?TZ=/.test(text))
+  }
+  if (/^(CRON_)?TZ=/.test(text)) {
     return `names a time zone. Set the time zone separately, and write '${parts.slice(1).join(' ')}'`
+  }
   if (/^(hourly|daily|weekly|monthly|yearly)$/.test(text)) return `lacks an @. Write '@${text}'`
   if (text.includes(':')) return calendarProblem(text)
   if (parts.length < 5 || parts.length > 7) return undefined
@@ -86,30 +88,37 @@ const mayEndWithYear = ([first, second, third, , , last]: readonly string[]): bo
 /** Six fields start with the seconds here. On AWS and in some libraries, they end with the year. */
 function yearProblem(parts: readonly string[]): Problem {
   const withYear = readFields(['0', ...parts])
-  if (withYear.day === '?' || withYear.weekday === '?')
+  if (withYear.day === '?' || withYear.weekday === '?') {
     return `seems to be from AWS, where the sixth field is the year. Write ${quoted(withWeekdayNames(withYear, 1))}`
+  }
   if (/^\d{4}/.test(withYear.year)) return `has a year, but no seconds. Write ${quoted(withYear)}`
   if (!mayEndWithYear(parts)) return undefined
   // With seconds in front, the name of a weekday would stand in the place of the month.
-  if (/SUN|MON|TUE|WED|THU|FRI|SAT/i.test(withYear.weekday))
+  if (/SUN|MON|TUE|WED|THU|FRI|SAT/i.test(withYear.weekday)) {
     return `seems to end with the year. Write ${quoted(withYear)}`
+  }
   return `is ambiguous. Write ${quoted(withYear)} if it ends with the year, or ${quoted(readFields(parts))} if it starts with the seconds`
 }
 
 function fieldProblem(parts: readonly string[], timeZone: string): Problem {
   const fields = readFields(parts)
   const { day, weekday, ...others } = fields
-  if (parts.some((part) => /(^|,)H($|[(/,])/.test(part)))
+  if (parts.some((part) => /(^|,)H($|[(/,])/.test(part))) {
     return `has an H, with which Jenkins chooses a time. Choose one yourself: for example, write ${quoted(mapFields(fields, withoutHash))}`
-  if (Object.values(others).some((text) => text.includes('?')))
+  }
+  if (Object.values(others).some((text) => text.includes('?'))) {
     return "has a '?' in a field other than day and weekday. Use * or a number"
+  }
   const numbers: readonly string[] = weekday.match(weekdayNumber) ?? []
-  if (day === '?' && numbers.length > 0 && !numbers.includes('0'))
+  if (day === '?' && numbers.length > 0 && !numbers.includes('0')) {
     return `is ambiguous. Write ${quoted(withWeekdayNames(fields, 1))} if 1 is Sunday, as in Quartz and AWS, or ${quoted(withWeekdayNames(fields, 0))} if 1 is Monday`
-  if (parts.some((part) => part.match(openStep)))
+  }
+  if (parts.some((part) => part.match(openStep))) {
     return `has a step after a single number, as in Quartz. Write ${quoted(fields)}`
-  if (timeZone !== 'UTC' && parts.length > 5 && fields.second === '0' && fields.year === '*')
+  }
+  if (timeZone !== 'UTC' && parts.length > 5 && fields.second === '0' && fields.year === '*') {
     return `must have 5 fields outside of UTC (got ${parts.length}). Write ${quoted(fields)}`
+  }
   return dayProblem(fields, parts.length > 5)
 }
 

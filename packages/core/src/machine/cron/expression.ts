@@ -65,10 +65,12 @@ const zoned = (timezone: string) => ({ timezone, fixedTimeRule: 'no-wildcard' })
 /** Replaces Croner's long messages about the number of fields and about `@reboot`, which mention Croner's options. */
 function mistakeIn(expression: string, timeZone: string, { message }: Error): string {
   const fields = expression.match(/\S+/g) ?? []
-  if (fields[0]?.startsWith('@'))
+  if (fields[0]?.startsWith('@')) {
     return 'is not supported. Use @hourly, @daily, @weekly, @monthly, @yearly or five fields'
-  if (fields.length < 5 || fields.length > (timeZone === 'UTC' ? 7 : 5))
+  }
+  if (fields.length < 5 || fields.length > (timeZone === 'UTC' ? 7 : 5)) {
     return `must have 5 fields: minute, hour, day, month and weekday (got ${fields.length})`
+  }
   return `is not valid: ${message.replace(/^CronPattern: |\.$/g, '')}`
 }
 

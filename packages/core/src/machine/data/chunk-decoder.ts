@@ -156,8 +156,9 @@ function* buildTable(): Builder {
   const high = asInteger(yield 'plain')
   if (count < 0) malformed('a count is below 0')
   const tree = new TableTree(undefined, new EntryHash(low, high), asInteger(yield 'plain'))
-  for (let left = count; left > 0; left--)
+  for (let left = count; left > 0; left--) {
     if (!tree.append(asKey(yield 'plain'), yield 'packed')) malformed('the keys of a table are out of order')
+  }
   return tree
 }
 

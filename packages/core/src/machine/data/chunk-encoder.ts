@@ -37,8 +37,9 @@ export class ChunkEncoder {
    * error, later calls throw the same error.
    */
   next(bytes: number): Chunk {
-    if (!Number.isSafeInteger(bytes) || bytes < 1)
+    if (!Number.isSafeInteger(bytes) || bytes < 1) {
       throw new RangeError(`The size of a chunk must be an integer of at least 1 (got ${bytes})`)
+    }
     if (this.#error !== null) throw this.#error
     if (this.#open.length > 0 && this.#rest.length <= bytes) this.#fill(bytes)
     const chunk = this.#rest.subarray(0, bytes)

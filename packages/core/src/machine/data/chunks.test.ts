@@ -22,8 +22,9 @@ function checkEncoding(value: unknown, nextBytes: () => number): void {
 }
 
 test('the chunks of a value are the bytes that encode returns, in the requested lengths', () => {
-  for (const value of [...values, values, nested(500)])
+  for (const value of [...values, values, nested(500)]) {
     for (const size of sizes) checkEncoding(value, () => size)
+  }
 })
 
 test('the chunks of random values, in random lengths, are the bytes that encode returns', () => {
@@ -42,12 +43,13 @@ test('a value that fills its chunk exactly has no empty chunk after it', () => {
 })
 
 test('ChunkEncoder throws the same errors as encode, also in later calls, but allows deeper nesting', () => {
-  for (const [value] of [...refused, [nested(1001)] as const])
+  for (const [value] of [...refused, [nested(1001)] as const]) {
     for (const outer of [value, { outer: [1, { 'a key': 'text' }, new Map([[1, value]])] }]) {
       const { code, message } = errorOf(() => encode(outer))
       const encoder = errorOf(() => nextAfterError(outer))
       assert.equal([encoder.code, encoder.message.replace('1000 levels', '500 levels')], [code, message])
     }
+  }
 })
 
 /** Asks the encoder for a shorter chunk after the first error. */
@@ -88,8 +90,9 @@ test('a string longer than a chunk is encoded once and then cut', () => {
 })
 
 test('a chunk length that is not a positive integer is refused', () => {
-  for (const bytes of [0, -1, 1.5, Number.NaN])
+  for (const bytes of [0, -1, 1.5, Number.NaN]) {
     assert.throws(() => new ChunkEncoder('text').next(bytes), /at least 1/)
+  }
 })
 
 enableMapSet()
@@ -139,8 +142,9 @@ function partsOf(value: object): readonly unknown[] {
 }
 
 test('chunks of any length decode to the value that decode returns', () => {
-  for (const value of [...values, values, nested(500)])
+  for (const value of [...values, values, nested(500)]) {
     for (const size of sizes) checkDecoding(value, () => size)
+  }
 })
 
 test('random values decode from chunks of random lengths, also empty ones', () => {
@@ -209,8 +213,9 @@ test('a damaged count or length takes no memory for bytes that have not arrived'
       [kind, 0xff, 0xff],
       [0xff, 0xff, 0x7f, 0x86],
       [0x01, 0x61],
-    ])
+    ]) {
       decoder.add(Uint8Array.from(chunk))
+    }
     // Strings and bytes also receive some zeros. Containers do not, because an object would refuse zeros as keys.
     if (kind < 0x8b) decoder.add(new Uint8Array(1000))
     const { heapUsed, arrayBuffers } = process.memoryUsage()

@@ -46,8 +46,9 @@ function readItems(reader: Reader, depth: number): unknown[] {
 
 function readMap(reader: Reader, depth: number): Map<unknown, unknown> {
   const map = new Map<unknown, unknown>()
-  for (let count = readCount(reader, 2, depth); count > 0; count--)
+  for (let count = readCount(reader, 2, depth); count > 0; count--) {
     map.set(read(reader, depth), read(reader, depth))
+  }
   return map
 }
 

@@ -105,8 +105,9 @@ test('valueEnd returns unknownEnd if bytes are missing', () => {
   for (const value of [...short, ...random.slice(0, 100)]) {
     const bytes = encode(value)
     const step = Math.max(1, Math.floor(bytes.length / 200))
-    for (let end = 0; end < bytes.length; end += step)
+    for (let end = 0; end < bytes.length; end += step) {
       assert.is(valueEnd(bytes, 0, end, 0), unknownEnd, inspect(value))
+    }
   }
 })
 
@@ -133,8 +134,9 @@ test('valueEnd returns unknownEnd for what the decoder refuses', () => {
     [0x8c, 1, 5, 5],
     [0x91],
   ]
-  for (const bytes of refused)
+  for (const bytes of refused) {
     assert.is(valueEnd(Uint8Array.from(bytes), 0, bytes.length, 0), unknownEnd, String(bytes))
+  }
   const deep = encode(nested(250))
   assert.is(valueEnd(deep, 0, deep.length, 250), deep.length)
   assert.is(valueEnd(deep, 0, deep.length, 251), unknownEnd)

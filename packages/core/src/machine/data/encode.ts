@@ -44,8 +44,9 @@ export class Writer {
   /** Returns what was written. Copies short results into Node's buffer pool, which is faster than new memory. */
   takeBytes(): Uint8Array {
     const buffer = this.#buffer
-    if (buffer.length > reusedBytesMax)
+    if (buffer.length > reusedBytesMax) {
       return new Uint8Array(buffer.buffer, buffer.byteOffset, this.#position)
+    }
     const bytes = Buffer.allocUnsafe(this.#position)
     buffer.copy(bytes, 0, 0, this.#position)
     return new Uint8Array(bytes.buffer, bytes.byteOffset, this.#position)
@@ -119,8 +120,9 @@ export class Writer {
   }
 
   checkDepth(): void {
-    if (this.path.length >= this.#depthMax)
+    if (this.path.length >= this.#depthMax) {
       this.fail(`nested deeper than ${this.#depthMax} levels`, 'perhaps it contains itself')
+    }
   }
 
   fail(what: string, reason: string = permittedTypes): never {

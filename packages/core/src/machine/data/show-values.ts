@@ -33,8 +33,9 @@ class JsonConverter {
   convert(value: unknown): unknown {
     this.#left -= 1
     if (typeof value === 'string') return this.#text(value)
-    if (typeof value === 'number')
+    if (typeof value === 'number') {
       return isPlainNumber(value) ? value : { $number: String(Object.is(value, -0) ? '-0' : value) }
+    }
     if (typeof value === 'bigint') return { $bigint: String(value) }
     if (value === undefined) return { $undefined: true }
     if (typeof value !== 'object' || value === null) return value

@@ -37,7 +37,7 @@ function usedBytes(): number {
   return process.memoryUsage().heapUsed
 }
 
-for (const [name, make] of takeSample(Object.entries(shapes), 3))
+for (const [name, make] of takeSample(Object.entries(shapes), 3)) {
   test(`${name}: the heap holds at most three times the estimate`, () => {
     const count = Math.ceil(2e6 / estimateBytes(make(25)))
     const create = () => frozenCopy(times(count, make), name)
@@ -47,6 +47,7 @@ for (const [name, make] of takeSample(Object.entries(shapes), 3))
     const ratio = (usedBytes() - before) / estimateBytes(values)
     assert.ok(ratio < 3, `${ratio}`)
   })
+}
 
 test('a long part of a wide string takes one byte for each character, if that is enough', () => {
   const before = usedBytes()
@@ -60,9 +61,11 @@ test('a long part of a wide string takes one byte for each character, if that is
 
 test('the growth is the difference of the estimates', () => {
   const values = Object.values(shapes).flatMap((make) => [make(10), make(13), { a: make(10) }, [make(13)]])
-  for (const after of values)
-    for (const before of values)
+  for (const after of values) {
+    for (const before of values) {
       assert.is(estimateGrowth(after, before), estimateBytes(after) - estimateBytes(before))
+    }
+  }
 })
 
 test.run()

@@ -62,8 +62,9 @@ export function shapeBytes(keys: readonly string[]): number {
   let indexMax = -1
   for (const key of keys) {
     bytes += propertyBytes + key.length
-    if (key.charCodeAt(0) <= 0x39 && Number(key) < indexMax + 2048)
+    if (key.charCodeAt(0) <= 0x39 && Number(key) < indexMax + 2048) {
       indexMax = Math.max(indexMax, Number(key) | 0)
+    }
   }
   // V8 keeps low integer keys in an array with holes: `{ 1000: 0 }` takes 12 kB.
   return indexMax < 0 ? bytes : bytes + 150 + 12 * Math.min(indexMax, 5000)
@@ -87,8 +88,9 @@ function objectGrowth(after: Properties, before: Properties): number {
   const keys = Object.keys(after)
   const keysBefore = Object.keys(before)
   let bytes = shapeBytes(keys) - shapeBytes(keysBefore)
-  for (const key of keys)
+  for (const key of keys) {
     bytes += Object.hasOwn(before, key) ? estimateGrowth(after[key], before[key]) : estimateBytes(after[key])
+  }
   for (const key of keysBefore) if (!Object.hasOwn(after, key)) bytes -= estimateBytes(before[key])
   return bytes
 }

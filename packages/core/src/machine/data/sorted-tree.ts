@@ -28,8 +28,9 @@ export function countBelow(tree: BTree<string, unknown>, key: string): number {
   while (node !== undefined) {
     const { keys, children }: TreeNode = node
     let place = 0
-    for (; place < keys.length && (keys[place] as string) < key; place++)
+    for (; place < keys.length && (keys[place] as string) < key; place++) {
       count += children?.[place]?.size() ?? 1
+    }
     node = children?.[place]
   }
   return count
@@ -51,10 +52,11 @@ export function* diffTrees(
   const left = new TreeCursor(earlier, from)
   const right = new TreeCursor(later, from)
   for (;;) {
-    while (left.node !== undefined || right.node !== undefined)
+    while (left.node !== undefined || right.node !== undefined) {
       if (left.node === right.node) for (const cursor of [left, right]) cursor.skipNode()
       else if ((left.node?.size() ?? -1) > (right.node?.size() ?? -1)) left.enterNode()
       else right.enterNode()
+    }
     const key =
       left.key === undefined || (right.key !== undefined && right.key < left.key) ? right.key : left.key
     if (key === undefined || (below !== undefined && key >= below)) return

@@ -88,8 +88,9 @@ test('the hash is the same on every version of Node.js', () => {
 })
 
 test("a value that cannot be encoded is rejected with the encoder's message", () => {
-  for (const [value, message] of [...refused, [nested(depthMax + 1), /nested deeper/] as const])
+  for (const [value, message] of [...refused, [nested(depthMax + 1), /nested deeper/] as const]) {
     throws(() => walk(value), message)
+  }
 })
 
 test.run()

@@ -161,8 +161,9 @@ export class Walk {
   #characters(kind: number, value: string): void {
     const { length } = value
     this.#head(kind, length)
-    for (let at = 0; at < length; at += 2)
+    for (let at = 0; at < length; at += 2) {
       this.#word(value.charCodeAt(at) | (at + 1 < length ? value.charCodeAt(at + 1) << 16 : 0))
+    }
   }
 
   #octets(kind: number, { buffer, byteOffset, length }: Uint8Array): void {

@@ -174,8 +174,9 @@ test('the states that a part returns from `initial` and `migrate` are copied', (
   const newNotes = defineMachine({ ...notes.definition, version: 2, previous: notes, migrate: () => shared })
   const previous = combine({ name: 'all', version: 2, previous: first, parts: { counter, notes } })
   const machine = combine({ name: 'all', version: 3, previous, parts: { counter, notes: newNotes } })
-  for (const versions of [[1, 2], [2, 3], [3]])
+  for (const versions of [[1, 2], [2, 3], [3]]) {
     equal(migrated(machine, versions).state.notes, { bytes: new Uint8Array([97]), list: [1] })
+  }
   is(Object.isFrozen(shared.list), false)
 })
 

@@ -209,18 +209,20 @@ function checkCombination(combination: Combination<Parts, Machine | undefined>):
 function checkSuccessor(part: string, before: Machine, now: Machine | undefined): void {
   if (now === undefined) fail(`the part '${part}' of previous is missing. A part can never be removed`)
   const isBefore = (each?: Machine): boolean => each?.name === before.name && each.version === before.version
-  if (!isBefore(now) && !isBefore(now.previous))
+  if (!isBefore(now) && !isBefore(now.previous)) {
     fail(
       `the part '${part}' must be version ${before.version} of machine '${before.name}', as in previous, or have ` +
         `that version as its own previous (got version ${now.version} of '${now.name}')`,
     )
+  }
 }
 
 function checkPart(name: string, machine: unknown): void {
   // Each part is a property of the state. So a part cannot have a name that already has a meaning on every object:
   // `await` looks up `then`, and objects inherit names such as `constructor`.
-  if (!/^[a-z][\w-]*$/i.test(name) || name === 'then' || name in {})
+  if (!/^[a-z][\w-]*$/i.test(name) || name === 'then' || name in {}) {
     fail(`a part cannot have the name '${name}'. Use letters, digits, - and _, with a letter in front`)
+  }
   if (!isMachine(machine)) fail(`the part '${name}' must be a machine made by defineMachine`)
   if ('parts' in machine) fail(`the part '${name}' is a combined machine. Name its parts here instead`)
 }

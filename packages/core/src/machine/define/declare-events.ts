@@ -20,6 +20,7 @@ export interface EventDeclaration<Event = unknown> {
 export const declareEvents = <Event>(): EventDeclaration<Event> => ({ '~standard': {} })
 
 export function checkEvents(events: EventDeclaration | undefined): void {
-  if (events !== undefined && events?.['~standard'] === undefined)
+  if (events !== undefined && events?.['~standard'] === undefined) {
     badOption(`events must be a Standard Schema or declareEvents<Type>() (got ${inspect(events)})`)
+  }
 }

@@ -101,8 +101,9 @@ export function defineMachine<
   NoInfer<Settings>,
   OnSettings
 > {
-  if (typeof definition !== 'object' || definition === null)
+  if (typeof definition !== 'object' || definition === null) {
     badOption('defineMachine needs a definition with at least name, version, initial and reducers')
+  }
   failOnProblem('defineMachine: ', unknownName(Object.keys(definition), definitionNames, 'option '))
   const { version: given, previous, migrate, ...reusable } = definition
   const version = given as number
@@ -112,10 +113,11 @@ export function defineMachine<
   const rejections = checkRejections(definition.rejections)
   const settings = definition.settings === undefined ? null : new SettingsSchema(definition.settings)
   const functions = checkFunctions(definition, rejections, settings)
-  if (migrate !== undefined && previous === undefined)
+  if (migrate !== undefined && previous === undefined) {
     badOption(
       `machine '${name}' has migrate, but no previous. Name the version whose state it migrates, or remove it`,
     )
+  }
   const machine: Machine & { readonly definition: object } = {
     name,
     version,
@@ -421,25 +423,32 @@ function checkFunctions(
   const { name, initial, reducers, onMembership, migrate } = definition
   const timers = definition.timers ?? {}
   const effects = definition.effects ?? {}
-  if (typeof initial !== 'function')
+  if (typeof initial !== 'function') {
     badOption(`machine '${name}' needs initial(), which returns the first state`)
-  if (typeof reducers !== 'object' || reducers === null)
+  }
+  if (typeof reducers !== 'object' || reducers === null) {
     badOption(`machine '${name}' needs reducers: an object with a function for each command. It may be empty`)
-  for (const [option, value] of Object.entries({ onMembership, migrate }))
-    if (value !== undefined && typeof value !== 'function')
+  }
+  for (const [option, value] of Object.entries({ onMembership, migrate })) {
+    if (value !== undefined && typeof value !== 'function') {
       badOption(`${option} must be a function if it is set (got ${inspect(value)})`)
-  if (typeof timers !== 'object')
+    }
+  }
+  if (typeof timers !== 'object') {
     badOption(`timers must be an object with a function for each timer (got ${inspect(timers)})`)
+  }
   for (const [command, reducer] of Object.entries(reducers)) {
     checkReducer(`reducer '${command}'`, reducer)
-    if (isReserved(command))
+    if (isReserved(command)) {
       badOption(`the reducer '${command}' needs another name: names that start with $ belong to Quorate`)
+    }
   }
   for (const [timer, reducer] of Object.entries(timers)) checkReducer(`timer '${timer}'`, reducer)
-  for (const name of ['then', 'toJSON'].filter((each) => Object.hasOwn(reducers, each)))
+  for (const name of ['then', 'toJSON'].filter((each) => Object.hasOwn(reducers, each))) {
     badOption(
       `no command can be named '${name}', because \`await\` and \`JSON.stringify\` look up such names on any object`,
     )
+  }
   // The cast is needed because the compiler cannot check commands that come from the log.
   const functions = {
     hasParts: false,
@@ -461,15 +470,17 @@ function completeFunctions(
   if (onSettings !== undefined) checkReducer('hook onSettings', onSettings)
   const older = previous as Machine | undefined
   if (settings === null) {
-    if (onSettings !== undefined)
+    if (onSettings !== undefined) {
       badOption(`machine '${name}' has onSettings, but no settings. Declare them, or remove it`)
+    }
     return withoutSettings(functions, Boolean(older?.settings))
   }
   const hasOwnField = older?.settings === null && findSettings(older.functions.initial()) !== undefined
-  if (hasOwnField && functions.migrate === undefined)
+  if (hasOwnField && functions.migrate === undefined) {
     badOption(
       `the settings of machine '${name}' would replace the field 'settings' of its previous state. Add a migrate that moves this data`,
     )
+  }
   return addSettings(functions, settings, onSettings as ReducerFunction | undefined)
 }
 
@@ -486,6 +497,7 @@ const reducerMap = (
 
 function checkReducer(what: string, reducer: unknown): void {
   if (typeof reducer !== 'function') badOption(`the ${what} must be a function (got ${inspect(reducer)})`)
-  if (reducer.constructor.name !== 'Function')
+  if (reducer.constructor.name !== 'Function') {
     badOption(`the ${what} must be a plain, synchronous function. Do asynchronous work before submit`)
+  }
 }

@@ -26,8 +26,9 @@ export function inputParser(
   const byCommand = new Map<string, Schema>(Object.entries(schemas))
   for (const [command, schema] of byCommand) {
     if (!reducers.has(command)) badOption(`inputs.${command} was given, but there is no reducer '${command}'`)
-    if (typeof schema?.['~standard']?.validate !== 'function')
+    if (typeof schema?.['~standard']?.validate !== 'function') {
       badOption(`inputs.${command} must be a Standard Schema, such as one of zod, valibot or arktype`)
+    }
   }
   return (command, input) => {
     const schema = byCommand.get(command)

@@ -42,12 +42,15 @@ export const defaultMachineLimits: MachineLimits = {
 const limitNames = [...Object.keys(defaultMachineLimits), 'timersPerEntryMax']
 
 export function completeLimits(limits: Partial<MachineLimits>): MachineLimits {
-  if (typeof limits !== 'object' || limits === null)
+  if (typeof limits !== 'object' || limits === null) {
     badOption(`limits must be an object such as { timersMax: 1000 } (got ${inspect(limits)})`)
+  }
   failOnProblem('', unknownName(Object.keys(limits), limitNames, 'limits.'))
   const complete = { ...defaultMachineLimits, ...limits }
-  for (const [name, value] of Object.entries(complete))
-    if (!Number.isSafeInteger(value) || value < 1)
+  for (const [name, value] of Object.entries(complete)) {
+    if (!Number.isSafeInteger(value) || value < 1) {
       badOption(`limits.${name} must be a positive integer (got ${inspect(value)})`)
+    }
+  }
   return complete
 }

@@ -99,8 +99,9 @@ test('a combined machine has the codes of all its parts', () => {
 })
 
 test('rejections must be a list of codes', () => {
-  for (const rejections of ['full', [''], [404], null] as never[])
+  for (const rejections of ['full', [''], [404], null] as never[]) {
     is(errorOf(() => defineMachine({ ...empty, name: 'bad', rejections })).code, 'BadOption')
+  }
 })
 
 test.run()

@@ -36,8 +36,9 @@ export function isRejection<M extends Machine, Code extends RejectionCodeOf<M> =
   { rejections }: M,
   code?: Code,
 ): error is Rejection<Code> {
-  if (code !== undefined && rejections !== null)
+  if (code !== undefined && rejections !== null) {
     failOnProblem('isRejection: ', unknownName([code], rejections, 'code '))
+  }
   const codes: readonly string[] | null = code === undefined ? rejections : [code]
   return error instanceof Rejection && (codes?.includes(error.code) ?? true)
 }
@@ -45,8 +46,9 @@ export function isRejection<M extends Machine, Code extends RejectionCodeOf<M> =
 /** Returns the declared codes and the reserved ones; `null` if the machine declares none. */
 export function checkRejections(declared: unknown): readonly string[] | null {
   if (declared === undefined) return null
-  if (!Array.isArray(declared) || !declared.every((code) => typeof code === 'string' && code !== ''))
+  if (!Array.isArray(declared) || !declared.every((code) => typeof code === 'string' && code !== '')) {
     badOption(`rejections must be a list of codes, such as ['not-found'] (got ${inspect(declared)})`)
+  }
   return Object.freeze([...new Set<string>([...declared, ...reservedCodes])])
 }
 

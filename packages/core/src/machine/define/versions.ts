@@ -24,8 +24,9 @@ export const lowestVersion = (machine: Machine): number =>
 /** Returns the definition with this version. For 0, returns `machine`, with which a new group starts. */
 export function findVersion(machine: Machine, version: number): Machine {
   if (version === 0 || version === machine.version) return machine
-  if (machine.previous === undefined)
+  if (machine.previous === undefined) {
     throw new RangeError(`This build has no version ${version} of machine '${machine.name}'`)
+  }
   return findVersion(machine.previous, version)
 }
 
@@ -102,18 +103,22 @@ export const isMachine = (value: unknown): value is Machine =>
 /** @throws {QuorateError} `BadOption`: the name, the version or `previous` is wrong */
 export function checkVersions(name: string, version: number, previous: unknown): void {
   if (typeof name !== 'string' || name === '') badOption('a machine needs a name')
-  if (!Number.isSafeInteger(version) || version < 1)
+  if (!Number.isSafeInteger(version) || version < 1) {
     badOption(`the version of machine '${name}' must be a positive integer (got ${inspect(version)})`)
+  }
   if (previous === undefined) return
-  if (!isMachine(previous))
+  if (!isMachine(previous)) {
     badOption(`previous of machine '${name}' must be a machine (got ${inspect(previous, { depth: 0 })})`)
-  if (previous.name !== name)
+  }
+  if (previous.name !== name) {
     badOption(
       `previous of machine '${name}' has the name '${previous.name}'. All versions need the same name`,
     )
-  if (previous.version !== version - 1)
+  }
+  if (previous.version !== version - 1) {
     badOption(
       `machine '${name}' has version ${version}, but previous has version ${previous.version}. Each version must be ` +
         'higher by one than the one before it',
     )
+  }
 }

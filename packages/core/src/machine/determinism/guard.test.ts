@@ -73,7 +73,7 @@ const { Temporal } = globalThis as {
   }
 }
 
-if (Temporal !== undefined)
+if (Temporal !== undefined) {
   test('the clock, the time zone and the locale are forbidden in Temporal, too', () => {
     const instant = Temporal.Instant.fromEpochMilliseconds(5)
     const calls: readonly (readonly [() => unknown, RegExp])[] = [
@@ -87,6 +87,7 @@ if (Temporal !== undefined)
       '1970-01-01T00:00:00.005Z',
     )
   })
+}
 
 test('forbidden calls throw, and the error names the call and what to use instead', () => {
   for (const [call, message] of forbiddenGlobals) {
@@ -152,8 +153,16 @@ test('a machine can parse dates that do not depend on the local time zone', () =
     guarded,
     parsed.flatMap((timeMs) => [timeMs, timeMs]),
   )
-  for (const text of ['2020-02-03T04:05', '2020-02-03 04:05', '02-03-2020', 'Feb 3, 2020', ' 2020', '2020 '])
+  for (const text of [
+    '2020-02-03T04:05',
+    '2020-02-03 04:05',
+    '02-03-2020',
+    'Feb 3, 2020',
+    ' 2020',
+    '2020 ',
+  ]) {
     assert.throws(() => runGuarded(() => new Date(text)), /new Date\('.*time zone/)
+  }
 })
 
 test('warnings that Node.js emits are not forbidden', () => {

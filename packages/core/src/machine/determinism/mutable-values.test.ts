@@ -97,12 +97,13 @@ const failureIn = ({ failures }: Applied): string =>
   failures.map(({ name, error }) => `${name}: ${explain(error)}`).join()
 
 test('a command that writes into bytes or dates of the state fails, and they are restored', () => {
-  for (const name of Object.keys(writes))
+  for (const name of Object.keys(writes)) {
     assert.match(
       failure(['write', name]),
       /^write: A (Date|Uint8Array) of the state was written into, .*Put a new one in its place/,
       name,
     )
+  }
 })
 
 test('a write into bytes is noticed even if its command throws a Rejection, or is not the first in its log entry', () => {

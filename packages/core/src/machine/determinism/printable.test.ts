@@ -39,7 +39,7 @@ const leadingArguments: Record<string, unknown[]> = { assert: [false, 'text'], t
 const printsNoValues = /^(time|timeEnd|count|countReset|clear|groupEnd)$/
 console.time('label')
 
-for (const method of Object.keys(Console.prototype).filter((each) => !printsNoValues.test(each)))
+for (const method of Object.keys(Console.prototype).filter((each) => !printsNoValues.test(each))) {
   test(`console.${method} prints drafts like plain values, also inside other values`, () => {
     const print = ({ fields }: State): void => {
       fields.list.push({ size: 3 })
@@ -56,6 +56,7 @@ for (const method of Object.keys(Console.prototype).filter((each) => !printsNoVa
     const expected = takeOutput()
     is(printInReducer(print), expected)
   })
+}
 
 test('the console prints tables, and the draft of a row', () => {
   const printers: ((state: State) => unknown)[] = [

@@ -245,17 +245,21 @@ const forbiddenProperties: readonly Forbidden<RegExp>[] = [
 export function setPermanentTraps(forbid: Forbid): void {
   for (const [module, instead, which = functionNames] of forbiddenExports) {
     const name = module.replace('/', '.')
-    for (const property of configurable(exportsOf(module), which))
+    for (const property of configurable(exportsOf(module), which)) {
       trapFunction(exportsOf(module), property, () => forbid(`${name}.${property}`, instead))
+    }
   }
   for (const [module, type, which] of forbiddenMethods) {
     const { prototype } = exportsOf(module)[type] as { readonly prototype: Holder }
-    for (const property of configurable(prototype, which))
+    for (const property of configurable(prototype, which)) {
       trapFunction(prototype, property, () => forbid(`${type.toLowerCase()}.${property}`, advice.io))
+    }
   }
-  for (const [holder, name, which, instead] of forbiddenProperties)
-    for (const property of configurable(holder, which))
+  for (const [holder, name, which, instead] of forbiddenProperties) {
+    for (const property of configurable(holder, which)) {
       trapProperty(holder, property, () => forbid(`${name}.${property}`, instead))
+    }
+  }
   const { syncBuiltinESMExports } = process.getBuiltinModule('node:module')
   syncBuiltinESMExports()
 }

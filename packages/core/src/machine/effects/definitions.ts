@@ -108,18 +108,21 @@ export function effectFunctions(definitions: object): {
   readonly effects: ReadonlyMap<string, unknown>
   readonly placements: ReadonlyMap<string, unknown>
 } {
-  if (typeof definitions !== 'object')
+  if (typeof definitions !== 'object') {
     badOption(`effects must be an object with a definition for each effect (got ${inspect(definitions)})`)
+  }
   const effects = new Map<string, unknown>()
   const placements = new Map<string, unknown>()
   for (const [name, definition] of Object.entries<AnyDefinition>({ ...definitions })) {
-    if (isReserved(name))
+    if (isReserved(name)) {
       badOption(`the effect '${name}' needs another name: names that start with $ belong to Quorate`)
+    }
     const { done } = definition ?? {}
-    if (typeof done !== 'function' || done.constructor.name !== 'Function')
+    if (typeof done !== 'function' || done.constructor.name !== 'Function') {
       badOption(
         `effects.${name} needs done(state, input, outcome), a synchronous function (got ${inspect(done)})`,
       )
+    }
     effects.set(name, (state: unknown, [input, outcome]: readonly [never, EffectOutcome], context: unknown) =>
       definition.done(state, input, outcome, context),
     )
@@ -134,14 +137,17 @@ function placementFunction(
   name: string,
   { labels = () => [], avoid = () => [] }: AnyDefinition,
 ): (input: never) => Placement {
-  if (typeof labels !== 'function')
+  if (typeof labels !== 'function') {
     badOption(`effects.${name}.labels must be a function such as () => ['ssd'] (got ${inspect(labels)})`)
-  if (typeof avoid !== 'function')
+  }
+  if (typeof avoid !== 'function') {
     badOption(`effects.${name}.avoid must be a function such as () => [1] (got ${inspect(avoid)})`)
+  }
   return (input) => {
     const nodeids = avoid(input)
-    if (!Array.isArray(nodeids) || nodeids.length > avoidedMax || ![...nodeids].every(Number.isSafeInteger))
+    if (!Array.isArray(nodeids) || nodeids.length > avoidedMax || ![...nodeids].every(Number.isSafeInteger)) {
       badOption(`effects.${name}.avoid must return at most ${avoidedMax} nodeids (got ${inspect(nodeids)})`)
+    }
     return { labels: checkLabels(labels(input), `labels of the effect '${name}'`), avoid: [...nodeids] }
   }
 }
@@ -153,8 +159,9 @@ export function effectRules(definitions: object): ReadonlyMap<string, EffectRule
 
 function rulesOf(name: string, definition: AnyDefinition): EffectRules {
   const { timeoutMs, retry = {}, whenLost = 'retry', whenDraining = 'finish' } = definition
-  if (typeof retry !== 'object' || retry === null)
+  if (typeof retry !== 'object' || retry === null) {
     badOption(`effects.${name}.retry must be an object such as { attempts: 3 } (got ${inspect(retry)})`)
+  }
   const { attempts = 3, backoffMs = 1000 } = retry
   failOnProblem('', unknownName(Object.keys(definition), definitionNames, `effects.${name}.`))
   failOnProblem('', unknownName(Object.keys(retry), retryNames, `effects.${name}.retry.`))
@@ -162,9 +169,11 @@ function rulesOf(name: string, definition: AnyDefinition): EffectRules {
     timeoutMs,
     'retry.attempts': attempts,
     'retry.backoffMs': backoffMs,
-  }))
-    if (value !== undefined && !(Number.isSafeInteger(value) && value >= 1))
+  })) {
+    if (value !== undefined && !(Number.isSafeInteger(value) && value >= 1)) {
       badOption(`effects.${name}.${option} must be a positive integer (got ${inspect(value)})`)
+    }
+  }
   checkChoice(`effects.${name}.whenLost`, whenLost, ['retry', 'fail'])
   checkChoice(`effects.${name}.whenDraining`, whenDraining, ['finish', 'move'])
   return {

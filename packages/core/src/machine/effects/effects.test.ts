@@ -247,8 +247,9 @@ test('an effect goes to a node that it avoids only if it avoids all, and then to
     assert.is(group.effect('copy').worker, nodeid)
     group.settle(group.effect('copy'), done(1))
   }
-  for (const avoid of [null, ['1'], [1.5], Array(201).fill(1)])
+  for (const avoid of [null, ['1'], [1.5], Array(201).fill(1)]) {
     assert.match(String(group.submit(1, 'copy', avoid).failures[0]?.error), /effects.copy.avoid/)
+  }
 })
 
 test('an effect waits for a worker with all its labels, and delays no other effects', () => {

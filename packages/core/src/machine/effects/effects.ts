@@ -136,8 +136,9 @@ const errorLengthMax = 1_000
 
 /** Notes why an attempt has ended. The outcome comes from a command, so its `error` may have any type. */
 function withError(effect: Effect, outcome: EffectOutcome): Effect {
-  if (outcome.status === 'failed' && typeof outcome.error === 'string')
+  if (outcome.status === 'failed' && typeof outcome.error === 'string') {
     return { ...effect, lastError: outcome.error.slice(0, errorLengthMax) }
+  }
   const isLost = outcome.status === 'lost'
   return { ...effect, lastError: isLost ? 'Its node was lost or restarted' : 'It did not finish in time' }
 }
@@ -173,8 +174,9 @@ export class Effects {
   /** Next cluster time at which a lease expires or an effect can be assigned; infinite if there is none. */
   get nextMs(): number {
     let nextMs = this.#assignable().minKey()?.waitsUntilMs ?? Number.POSITIVE_INFINITY
-    for (const { keys, leaseEndMs } of this.#workers.values())
+    for (const { keys, leaseEndMs } of this.#workers.values()) {
       if (keys.length > 0) nextMs = Math.min(nextMs, leaseEndMs)
+    }
     return nextMs
   }
 
@@ -270,7 +272,7 @@ export class Effects {
     const { keys = [], lastToken = 0 } = before ?? {}
     const worker = { nodeid, incarnation, leaseMs, effects, labels, isMember: true, keys, lastToken }
     this.#setWorker(incarnation, { ...worker, ...renewedLease(before, leaseMs, nowMs) })
-    for (const name of Object.keys(effects).filter(isReserved))
+    for (const name of Object.keys(effects).filter(isReserved)) {
       this.start(
         {
           key: reservedKey(name),
@@ -282,6 +284,7 @@ export class Effects {
         },
         nowMs,
       )
+    }
   }
 
   /** Records how an attempt has ended. Ignores reports of earlier attempts and of other processes. */

@@ -231,8 +231,9 @@ test('`changes` returns the entries that changed a value, the newest first', asy
     for await (const { entry, before, after } of recorded.history.changes(
       ({ stock }) => stock.get('nail'),
       from,
-    ))
+    )) {
       changes.push([entry.index, before, after])
+    }
     return changes
   }
   equal(await found(), [

@@ -167,8 +167,9 @@ export class History<State> {
   /** Iterates over the entries after the index `after`, the oldest first. Do not use `await` in the loop. */
   *since(after: Index): IterableIterator<HistoryEntry<State>> {
     const { entries } = this.#log
-    for (let at = this.#log.placeAfter(after); at < entries.length; at++)
+    for (let at = this.#log.placeAfter(after); at < entries.length; at++) {
       yield this.#show(entries[at] as LoggedEntry)
+    }
   }
 
   /**
@@ -193,8 +194,9 @@ export class History<State> {
       if (++compared % comparedPerTurn === 0) await turn()
       const entry = this.#show(logged)
       const value = select(entry.state)
-      if (newer !== undefined && !Object.is(newer.value, value))
+      if (newer !== undefined && !Object.is(newer.value, value)) {
         yield { entry: newer.entry, before: value, after: newer.value }
+      }
       newer = { entry, value }
     }
   }
@@ -335,8 +337,9 @@ export class HistoryLog {
     const errors: string[] = []
     // In a combined machine, `onMembership` runs for each part, but all these calls share one record. If several of
     // them fail, the record keeps the last error.
-    for (const { phase: failed, place, error } of failures)
+    for (const { phase: failed, place, error } of failures) {
       if (failed === phase) errors[Math.min(place, responses.length - 1)] = explain(error)
+    }
     // Without the copy, the whole message or file that contains the commands would stay in memory.
     this.#calls.push({ phase, origin, commands: new Uint8Array(commands), responses, errors })
   }
@@ -352,13 +355,15 @@ export class HistoryLog {
     const { state, index } = replicated
     this.last = index
     this.groupId = replicated.groupId
-    if (state !== before || this.recordsOf(this.#calls, replicated.versions.machine).length > 0)
+    if (state !== before || this.recordsOf(this.#calls, replicated.versions.machine).length > 0) {
       this.#add(
         replicated,
         events,
         entryBytes + estimateBytes([this.#calls, events]) + newBytes(state, before),
       )
-    else this.#calls = []
+    } else {
+      this.#calls = []
+    }
   }
 
   /** Returns what an entry did, without the commands of Quorate itself, except for changes of settings. */
@@ -400,8 +405,9 @@ export class HistoryLog {
 
   /** Waits until there are more than `seen` entries, or until `wake`. Returns false if the replica has ended. */
   async hasMore(reader: object, seen: number): Promise<boolean> {
-    if (this.count === seen && !this.#hasEnded)
+    if (this.count === seen && !this.#hasEnded) {
       await new Promise<void>((resolve) => this.#waiting.set(reader, resolve))
+    }
     return !this.#hasEnded
   }
 
@@ -467,8 +473,9 @@ const kinds: Readonly<Record<Phase, HistoryRecord['kind']>> = {
 /** A Date or Uint8Array in a response cannot be frozen. Without a copy, a reader could change the replicated state. */
 function outcomeOf(response: CommandResponse, error: string | undefined): RecordOutcome {
   if (error !== undefined) return { status: 'failed', error }
-  if (!(response instanceof RejectedResponse))
+  if (!(response instanceof RejectedResponse)) {
     return { status: 'done', result: frozenCopy(response, 'A result') }
+  }
   const { code, message, data } = response
   return { status: 'rejected', code, message, data: frozenCopy(data, 'The data of a Rejection') }
 }

@@ -73,8 +73,9 @@ export class MachineView {
   /** Returns whether the group's states have this view's shape. */
   shows(groupVersion: number): boolean {
     if (groupVersion === 0) return true
-    if (this.parts.size > 0 && this.version(groupVersion) < this.machine.version)
+    if (this.parts.size > 0 && this.version(groupVersion) < this.machine.version) {
       return [...this.parts.values()].every((part) => part.shows(groupVersion))
+    }
     const running = this.#running(groupVersion)
     return running === undefined || this.#fits(running)
   }
@@ -88,8 +89,9 @@ export class MachineView {
   select(state: unknown, groupVersion: number): unknown {
     const running = this.#running(groupVersion)
     if (running === undefined || (groupVersion === 0 && running !== this.machine)) return this.initial
-    if (this.parts.size > 0 && running.version < this.machine.version)
+    if (this.parts.size > 0 && running.version < this.machine.version) {
       return this.#combine(state as object, groupVersion)
+    }
     if (!this.#fits(running)) throw this.#rejection('This state', groupVersion)
     const own = this.part === null ? state : (state as Record<string, unknown>)[this.part]
     return running.version === this.machine.version ? own : this.#fitSettings(own as object)
@@ -99,8 +101,9 @@ export class MachineView {
   selectEvents(events: readonly unknown[], groupVersion: number): readonly unknown[] {
     if (this.isOutdated(groupVersion)) return []
     const ofParts = events as readonly PartEvent[]
-    if (this.parts.size > 0)
+    if (this.parts.size > 0) {
       return ofParts.filter((each) => this.parts.get(each.part)?.selectEvents([each], groupVersion).length)
+    }
     if (!this.#fits(this.#running(groupVersion))) return []
     return this.part === null
       ? events
@@ -127,8 +130,9 @@ export class MachineView {
   ): ParsedCommand {
     const name = this.prefix + command
     const parseFor = (whole: Machine): unknown => (isParsed ? given : whole.parseInput(name, given))
-    if (this.#latest.previous === undefined && this.machine === this.#running(0))
+    if (this.#latest.previous === undefined && this.machine === this.#running(0)) {
       return { name, given, variants: [{ input: parseFor(this.#latest) }], rejection: null }
+    }
     const errors = new Map<number, unknown>()
     const rejection = (version: number): unknown =>
       errors.get(version) ?? this.#commandRejection(command, version)
@@ -220,8 +224,9 @@ export class MachineView {
     const runs = running === 0 ? 'does not run this part yet' : `runs version ${running}`
     const problem = `${what} belongs to version ${version} of machine '${name}', but the group ${runs}`
     const options = { outcome: 'unapplied' } as const
-    if (running > version)
+    if (running > version) {
       return new QuorateError('VersionTooNew', `${problem}. Use that version instead`, options)
+    }
     const branch = `. Until then, call the older version: if (replica.version === ${running}) replica${'.previous'.repeat(version - running)}…`
     const advice = `It switches when all voters run the new build${running === 0 ? '' : branch}`
     return new QuorateError('VersionTooOld', `${problem}. ${advice}`, options)

@@ -59,9 +59,11 @@ export interface PendingEffect extends Pick<Effect, 'key' | 'labels' | 'attempt'
 /** @param prefix that of a part of a combined machine; empty for the whole machine */
 export function* listTimers(replicated: ReplicatedState, prefix: string): Generator<PendingTimer, undefined> {
   const { timers, timeOfDayOffsetMs: offsetMs } = replicated
-  for (const timer of timers.inOrder(offsetMs))
-    if (timer.key.startsWith(prefix))
+  for (const timer of timers.inOrder(offsetMs)) {
+    if (timer.key.startsWith(prefix)) {
       yield new PendingTimer(timer, timers.timeOfDayOf(timer, offsetMs), prefix)
+    }
+  }
 }
 
 /** @param prefix that of a part of a combined machine; empty for the whole machine */

@@ -259,12 +259,13 @@ export class ApplicationState {
 
   #responseTo(error: unknown, { commands, context }: Batch): CommandResponse {
     let failure = error
-    if (isExpectedRejection(error, context))
+    if (isExpectedRejection(error, context)) {
       try {
         return rejectedResponse(error, String(commands.name))
       } catch (unserializable) {
         failure = unserializable
       }
+    }
     context.fail(failure)
     return failedResponse
   }
@@ -303,11 +304,12 @@ export class ApplicationState {
     }
     const before = measure() + freedBytes
     return () => {
-      if (!context.mayGrow && measure() > before)
+      if (!context.mayGrow && measure() > before) {
         throw new Rejection(
           'memory-full',
           'The memory of the group is full (limits.stateBytesMax), and this command would add data. Delete data first, or give the nodes a larger heap. If the command has an idempotency key, a retry needs a new one',
         )
+      }
     }
   }
 
@@ -361,8 +363,9 @@ export class ApplicationState {
 
 /** @throws {QuorateError} `BadOption`: `initial` or `migrate` returned something that cannot be a state */
 export function checkIsState(state: unknown): void {
-  if (!isDraftable(state))
+  if (!isDraftable(state)) {
     throw new QuorateError('BadOption', `A state must be an object, array, Map or Set (got ${String(state)})`)
+  }
 }
 
 /**

@@ -34,8 +34,9 @@ test('a batch is refused if its bytes do not hold the given number of commands',
     [bytes, 2],
     [bytes, 4],
     [bytes.subarray(0, -1), 3],
-  ] as const)
+  ] as const) {
     assert.throws(() => new CommandBatch(damaged, count), /does not hold \d commands/)
+  }
 })
 
 test('a command without a name is refused', () => {

@@ -66,9 +66,10 @@ export const encodeCommand = (name: string, input: unknown): Uint8Array => encod
 /** Like `encodeCommand`, with an input for each version that may apply the command. */
 export function encodeVariants(name: string, variants: readonly InputVariant[]): Uint8Array {
   const values: unknown[] = [name]
-  for (const { input, versions } of variants)
+  for (const { input, versions } of variants) {
     if (versions === undefined) values.push(input)
     else values.push(input, versions)
+  }
   const bytes = encodeInput(name, () => encodeAll(values, lengthBytes))
   new DataView(bytes.buffer, bytes.byteOffset, lengthBytes).setUint32(0, bytes.length - lengthBytes, true)
   return bytes
@@ -196,7 +197,8 @@ function startsOf(bytes: Uint8Array, count: number): number[] {
     at += lengthBytes + view.getUint32(at, true)
     starts.push(at + lengthBytes)
   }
-  if (starts.length !== count + 1 || at !== bytes.length)
+  if (starts.length !== count + 1 || at !== bytes.length) {
     throw new QuorateError('Malformed', `A batch of ${bytes.length} bytes does not hold ${count} commands`)
+  }
   return starts
 }

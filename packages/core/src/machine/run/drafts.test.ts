@@ -90,7 +90,7 @@ for (const kind of ['set', 'map', 'array'] as const) {
   const isMethod = (name: string | symbol): boolean =>
     name !== 'constructor' && typeof Object.getOwnPropertyDescriptor(prototype, name)?.value === 'function'
 
-  for (const name of Reflect.ownKeys(prototype).filter(isMethod))
+  for (const name of Reflect.ownKeys(prototype).filter(isMethod)) {
     test(`${kind}.${String(name)} works as on a plain value, or says that it cannot`, () => {
       const uses = argumentLists.map(
         (list): Use =>
@@ -101,19 +101,23 @@ for (const kind of ['set', 'map', 'array'] as const) {
       )
       const valid = uses.filter((use) => onPlain(use) !== null)
       ok(valid.length > 0, 'Add arguments that this method accepts')
-      for (const use of valid)
+      for (const use of valid) {
         for (const place of ['state', 'table'] as const) {
           const found = inReducer(use, place)
           if (typeof found === 'string') match(found, advice[String(name)] ?? 'no failure', found)
           else deepStrictEqual(found, onPlain(use))
         }
+      }
     })
+  }
 
-  for (const copy of [structuredClone, serialize])
+  for (const copy of [structuredClone, serialize]) {
     test(`${copy.name} of a ${kind} fails with advice`, () => {
-      for (const place of ['state', 'table'] as const)
+      for (const place of ['state', 'table'] as const) {
         match(`${inReducer((value) => copy({ nested: value[kind] }), place)}`, "immer's current()")
+      }
     })
+  }
 }
 
 test("the application's own drafts are those of immer", () => {

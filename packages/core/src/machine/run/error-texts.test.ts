@@ -56,9 +56,11 @@ function play(State: typeof ReplicatedState, error: Error): unknown[] {
 }
 
 testRule(test, 'no digest and no limit depends on the text of an error', 'digest-with-messages', (State) => {
-  for (const make of [(text: string) => new Error(text), (text: string) => new Rejection('no', text)])
-    for (const text of ['', 'Sold out', `x${'😀'.repeat(5000)}`])
+  for (const make of [(text: string) => new Error(text), (text: string) => new Rejection('no', text)]) {
+    for (const text of ['', 'Sold out', `x${'😀'.repeat(5000)}`]) {
       assert.equal(play(State, make(text)), play(State, make('Sold uot')))
+    }
+  }
 })
 
 test('after a snapshot, a session has the whole message, and an idempotency key has its start', () => {

@@ -66,14 +66,16 @@ export function explain(thrown: unknown): string {
 
 function hintFor(thrown: unknown, message: string): string {
   if (thrown instanceof Rejection) return 'only commands can be rejected'
-  if (message.endsWith(' could not be cloned.'))
+  if (message.endsWith(' could not be cloned.')) {
     return "the state of a reducer is a draft. Copy it with spread syntax, or clone the result of immer's current()"
+  }
   if (!isError(thrown)) return ''
-  if (revoked.test(message))
+  if (revoked.test(message)) {
     return (
       'a part of the state was used after its reducer or Table.update had returned. ' +
       'Copy what you want to keep'
     )
+  }
   return frozen.test(message)
     ? 'a reducer may change the draft that it gets as state, but not its context, replica.state, or objects that ' +
         'existed before the command. Copy what you want to change'

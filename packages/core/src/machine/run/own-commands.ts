@@ -67,12 +67,13 @@ export const ownCommands: ReadonlyMap<string, ReducerFunction> = new Map(
 function checkOffer({ leaseMs, effects, labels }: Offer): void {
   check(isUpTo(waitMsMax, leaseMs) && labels instanceof Set)
   checkLabels([...labels], '$offer')
-  for (const [name, { concurrency, attemptsIfLost }] of Object.entries(effects))
+  for (const [name, { concurrency, attemptsIfLost }] of Object.entries(effects)) {
     check(
       (name === leadership || !isReserved(name)) &&
         isUpTo(concurrencyMax, concurrency) &&
         isUpTo(Number.MAX_SAFE_INTEGER, attemptsIfLost),
     )
+  }
 }
 
 const isOutcome = (outcome: EffectOutcome): boolean =>

@@ -101,8 +101,9 @@ export class Pacer {
     this.#sliceMs += durationMs
     this.#entryMs += durationMs
     if (this.#name !== null && this.#phase === 'commands') this.commandsMs[this.#place] = durationMs
-    if (durationMs >= slowMs && this.#name !== null)
+    if (durationMs >= slowMs && this.#name !== null) {
       this.slowCall = { phase: this.#phase, name: this.#name, durationMs }
+    }
     this.#name = null
   }
 }

@@ -44,8 +44,9 @@ unlessSample(test)('ids are UUIDs of version 8, and all are different', () => {
   for (let index = 1; index <= 150_000; index++) {
     const random = stream(5, index, index % 7)
     const id = random.uuid()
-    if (index % 100 === 0)
+    if (index % 100 === 0) {
       assert.match(id, /^[0-9a-f]{8}-[0-9a-f]{4}-8[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}$/)
+    }
     ids.add(id)
   }
   assert.is(ids.size, 150_000)

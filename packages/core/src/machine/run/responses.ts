@@ -94,8 +94,9 @@ function outcomeOf(
   if (response === notCalled) return { type: 'other-version', number }
   if (response === failedResponse) return { type: 'failed', number, failure: failures.get(number) ?? null }
   // A Date or Uint8Array cannot be frozen. Without a copy, the caller could change it in the replicated state.
-  if (!(response instanceof RejectedResponse))
+  if (!(response instanceof RejectedResponse)) {
     return { type: 'result', number, result: frozenCopy(response, 'A result') }
+  }
   const data = frozenCopy(response.data, 'The data of a Rejection')
   return { type: 'rejected', number, rejection: new Rejection(response.code, response.message, data) }
 }

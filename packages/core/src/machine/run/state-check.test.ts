@@ -229,7 +229,7 @@ test('checkDraft refuses a new object with many holes or too many levels, at any
   for (const [bad, message] of [
     [far, /with holes/],
     [deep, /nests deeper/],
-  ] as const)
+  ] as const) {
     for (const put of [
       ({ object }: typeof initial) => (object['a'] = { b: [bad] }),
       ({ map }: typeof initial) => map.set('a', new Map([['b', bad]])),
@@ -239,6 +239,7 @@ test('checkDraft refuses a new object with many holes or too many levels, at any
       put(draft)
       assert.match(errorOf(() => checkDraft(draft)).message, message)
     }
+  }
 })
 
 const unfindable: readonly (() => object)[] = [

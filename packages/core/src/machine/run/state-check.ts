@@ -60,13 +60,16 @@ export function checkDraft(draft: object): void {
   for (const each of (draft as Draft)[record].scope_.drafts_) {
     const { base_, copy_, assigned_ } = each[record]
     if (Array.isArray(base_) && Array.isArray(copy_)) checkHoles(copy_, base_.length)
-    if (copy_ instanceof Set) for (const item of copy_) checkNewPart(item, 1)
-    else
-      for (const key of assigned_?.keys() ?? [])
+    if (copy_ instanceof Set) {
+      for (const item of copy_) checkNewPart(item, 1)
+    } else {
+      for (const key of assigned_?.keys() ?? []) {
         checkNewPart(
           copy_ instanceof Map ? copy_.get(key) : (copy_ as Record<PropertyKey, unknown>)[key as PropertyKey],
           1,
         )
+      }
+    }
   }
 }
 
@@ -75,11 +78,12 @@ function checkNewPart(value: unknown, depth: number): void {
   if (typeof value !== 'object' || value === null || isDraft(value)) return
   adopt(value)
   if (!isDraftable(value) || Object.isFrozen(value)) return
-  if (depth > depthMax)
+  if (depth > depthMax) {
     badOption(
       `A reducer put a value into the state that nests deeper than ${depthMax} levels. If a client gives the path, ` +
         'limit its length',
     )
+  }
   if (Array.isArray(value)) checkHoles(value, 0)
   for (const part of value instanceof Map ? value.values() : contentsOf(value)) checkNewPart(part, depth + 1)
 }
@@ -106,8 +110,9 @@ function checkNoCircle(value: unknown, depth: number): void {
   if (!isDraftable(value)) return
   const drafted: DraftRecord | undefined = (value as Draft)[record]
   if (drafted === undefined ? Object.isFrozen(value) : !drafted.modified_) return
-  if (depth > depthMax)
+  if (depth > depthMax) {
     badOption(`A reducer nested the state deeper than ${depthMax} levels, perhaps in a circle`)
+  }
   for (const part of contentsOf((drafted?.copy_ ?? value) as object)) checkNoCircle(part, depth + 1)
 }
 
@@ -135,8 +140,9 @@ function checkObject(value: object, before: unknown): void {
   // If each command wraps the old value in a new object, the state gets ever deeper. `checkDraft` does not notice.
   if (path.length >= depthMax) fail(`it nests deeper than ${depthMax} levels, perhaps in a circle`)
   const prototype = localPrototype(value)
-  if (!adopt(value) && prototype !== Array.prototype && prototype !== Object.prototype)
+  if (!adopt(value) && prototype !== Array.prototype && prototype !== Object.prototype) {
     fail('it is a frozen object of another realm. Do not freeze it')
+  }
   if (prototype === Array.prototype) checkArray(value as unknown[], before)
   else if (prototype === Map.prototype) checkMap(value as Map<unknown, unknown>, before)
   else if (prototype === Set.prototype) checkSet(value as Set<unknown>)
@@ -144,8 +150,9 @@ function checkObject(value: object, before: unknown): void {
   else if (prototype === Uint8Array.prototype) watchIfGuarded(value)
   else if (prototype === Object.prototype || prototype === null) checkPlainObject(value, before)
   // `StateTables.checkPlaces` has already checked the tables at this depth.
-  else if (!(value instanceof Table && path.length === tableDepth))
+  else if (!(value instanceof Table && path.length === tableDepth)) {
     fail(`it is ${describeInstance(prototype)}`)
+  }
 }
 
 function checkArray(value: readonly unknown[], before: unknown): void {

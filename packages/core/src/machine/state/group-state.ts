@@ -157,17 +157,19 @@ export function restoreGroupState(
 ): { readonly group: GroupState; readonly application: unknown } {
   if (!Array.isArray(snapshot) || snapshot[0] !== magic) malformed('the header is wrong')
   const [, writtenFormat, name, version, group, application] = snapshot
-  if (writtenFormat !== format)
+  if (writtenFormat !== format) {
     throw new QuorateError(
       writtenFormat < format ? 'VersionTooOld' : 'VersionTooNew',
       `The snapshot has format ${writtenFormat}, but this build reads only format ${format}. ` +
         'Start the build that wrote it',
     )
-  if (name !== machine.name)
+  }
+  if (name !== machine.name) {
     throw new QuorateError(
       'WrongMachine',
       `The snapshot belongs to machine '${name}', and this build runs '${machine.name}'`,
     )
+  }
   checkVersion(machine, version, 'The snapshot')
   try {
     return { group: restoreGroup(group), application }
@@ -181,14 +183,16 @@ export function checkVersion(machine: Machine, needed: number, what: string): vo
   const { name, version } = machine
   const lowest = lowestVersion(machine)
   const runs = `this build has version ${version} of machine '${name}' (lowest supported: ${lowest})`
-  if (needed > version)
+  if (needed > version) {
     throw new QuorateError('VersionTooNew', `${what} has version ${needed}, but ${runs}. Start a newer build`)
-  if (needed !== 0 && needed < lowest)
+  }
+  if (needed !== 0 && needed < lowest) {
     throw new QuorateError(
       'VersionTooOld',
       `${what} has version ${needed}, but ${runs}. First upgrade the group with a build that runs versions ` +
         `${needed} to ${lowest}. A machine runs the versions that it names as 'previous'`,
     )
+  }
 }
 
 function saveSession(
@@ -248,8 +252,9 @@ function restoreSession(saved: SavedSession): Session {
     uncalled = [],
   ] = saved
   const responses = [...results]
-  for (const [place, code, message, data] of rejections)
+  for (const [place, code, message, data] of rejections) {
     responses[place] = new RejectedResponse(code, message, data)
+  }
   for (const place of failures) responses[place] = failedResponse
   for (const place of uncalled) responses[place] = notCalled
   const session = new Session({ nodeid, pid, incarnation }, index, lowest, responses)

@@ -164,8 +164,9 @@ test('a forged key stops no replica', () => {
   const forged = [0, 1, 2, 3, 4].flatMap((at) =>
     [{}, undefined, Number.NaN].map((bad) => good.with(at, bad as never)),
   )
-  for (const input of [null, 'text', [], ['ann', 'k', null, 1, '$once', good], ...forged])
+  for (const input of [null, 'text', [], ['ann', 'k', null, 1, '$once', good], ...forged]) {
     assert.equal(group.send([['$once', input]]), ['failed'])
+  }
   group.restart()
 })
 
@@ -187,8 +188,9 @@ test('a rejection is forgotten only if each copy in its entry has named it in re
   group.send([take('a'), take('b', 'other'), take('c'), take('c', null), take('d', null), take('d')])
   group.send([['add', 5]])
   const rejected = ['too-low', { sum: 0 }]
-  for (const _ of [1, 2])
+  for (const _ of [1, 2]) {
     assert.equal(group.send([...'abcd'].map((key) => take(key))), [4, rejected, rejected, rejected])
+  }
 })
 
 const numbered = (sequence: number, by = 1, options: Key = {}) =>
@@ -246,7 +248,7 @@ testRule(test, 'a copy does not run after a later command of its id', 'lower-seq
 for (const [fault, timeMs] of [
   ['record-expires-with-last-command', 30_000],
   ['copy-runs-after-deadline', 90_000],
-] as const)
+] as const) {
   testRule(test, `a copy does not run after ${timeMs} ms`, fault, (State) => {
     const group = new Group(State)
     const patient = numbered(1, 1, { notAfterMs: 50_000 })
@@ -254,5 +256,6 @@ for (const [fault, timeMs] of [
     group.send([['add', 0]], { timeMs })
     assert.equal(group.send([patient], { timeMs }), [expired])
   })
+}
 
 test.run()

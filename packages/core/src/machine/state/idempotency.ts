@@ -199,9 +199,11 @@ export class IdempotencyKeys {
       sequence,
       isOperator,
     ]
-    if (response instanceof RejectedResponse)
+    if (response instanceof RejectedResponse) {
       this.#messages.set(copyRow(id, response.message.slice(0, messageLengthMax)), noUndo)
-    else this.#messages.delete(id, noUndo)
+    } else {
+      this.#messages.delete(id, noUndo)
+    }
     this.#unwritten.set(id, remembered)
     this.#count(id, remembered, 1)
     if (earlier !== undefined) this.#count(id, earlier, -1)
@@ -360,8 +362,9 @@ export class KeyedCommands implements CommandSource {
     // A client may use as much as is still free, so it always leaves room for others.
     const pool = poolOf(client, isOperator)
     const freeBytes = this.#keys.freeBytes(pool, this.#stateBytesMax)
-    if (this.#keys.bytesOf(pool, client) >= Math.min(this.#limits.idempotencyBytesMax, freeBytes))
+    if (this.#keys.bytesOf(pool, client) >= Math.min(this.#limits.idempotencyBytesMax, freeBytes)) {
       return reject('$full')
+    }
     const expiresAtMs =
       notAfterMs === null ? this.#nowMs + this.#limits.idempotencyKeyMs : notAfterMs + graceMs
     const first = { id, sequence, place, digest, expiresAtMs, isOperator, retryOn }
@@ -375,8 +378,9 @@ export class KeyedCommands implements CommandSource {
     const first = this.#latest.get(id)
     const remembered = this.#keys.get(id)
     if (sequence < (first?.sequence ?? remembered?.[3] ?? 0)) return reject('$superseded')
-    if (remembered?.[3] === sequence)
+    if (remembered?.[3] === sequence) {
       return remembered[1] === digest ? { response: this.#keys.respond(id, remembered) } : reject('$reused')
+    }
     if (first?.sequence !== sequence) return null
     if (first.digest !== digest) return reject('$reused')
     if (first.retryOn !== retryOn) first.retryOn = null

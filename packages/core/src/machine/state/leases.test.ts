@@ -120,8 +120,9 @@ test('a renewal never shortens a lease, unless the lease is cancelled first', ()
 })
 
 test('an invalid TTL fails the command', () => {
-  for (const ttlMs of [-1, Number.NaN, Number.POSITIVE_INFINITY, null as never])
+  for (const ttlMs of [-1, Number.NaN, Number.POSITIVE_INFINITY, null as never]) {
     is(new Group().set('a', { ttlMs }).failures.length, 1)
+  }
 })
 
 test('a stall postpones leases, but no other timers', () => {

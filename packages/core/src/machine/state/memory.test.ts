@@ -89,7 +89,7 @@ const asUser = ([name, input]: Submitted): Submitted => [
   [{ name: 'user:ann', role: 'client' }, name, input],
 ]
 
-for (const kind of ['row', 'map', 'timer', 'effect'])
+for (const kind of ['row', 'map', 'timer', 'effect']) {
   test(`a full state takes no new ${kind}, but replaces and deletes one`, () => {
     const group = new Group(40_000)
     const emptyBytes = group.replicated.memory.bytes
@@ -106,6 +106,7 @@ for (const kind of ['row', 'map', 'timer', 'effect'])
     assert.is(group.replicated.memory.bytes, emptyBytes)
     assert.equal(group.send([[kind, 'new']]), ['result'])
   })
+}
 
 testRule(test, 'the limit applies within an entry', 'state-grows-without-limit', (State) => {
   const codes = new Group(15_000, State).send([...'abc'].map((key) => ['row', key]))
@@ -141,8 +142,9 @@ test('timers and commands with `allowGrowth` add to a full state', () => {
 
 test('a value without a size fails only its command', () => {
   const circles: Submitted[] = [['circle'], ['circleOfDrafts', false], ['circleOfDrafts', true]]
-  for (const circle of circles)
+  for (const circle of circles) {
     assert.equal(new Group(1).send([['count'], circle, ['count']]), ['result', 'failed', 'result'])
+  }
 })
 
 testRule(

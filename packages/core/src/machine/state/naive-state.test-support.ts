@@ -78,11 +78,14 @@ export class NaiveState<State> {
         (session.awaySinceMs === null || this.timeMs - session.awaySinceMs <= this.#sessionTimeoutMs) &&
         (isThere(session) || !members.some(({ nodeid }) => nodeid === session.nodeid)),
     )
-    for (const session of this.sessions)
+    for (const session of this.sessions) {
       session.awaySinceMs = isThere(session) ? null : (session.awaySinceMs ?? this.timeMs)
-    for (const { nodeid, pid, incarnation: origin } of participants)
-      if (!this.sessions.some((session) => session.origin === origin))
+    }
+    for (const { nodeid, pid, incarnation: origin } of participants) {
+      if (!this.sessions.some((session) => session.origin === origin)) {
         this.sessions.push({ origin, nodeid, pid, index, lowest: 1, awaySinceMs: null, responses: new Map() })
+      }
+    }
   }
 
   #command(body: CommandsBody, command: Submitted, place: number): string {
@@ -92,11 +95,13 @@ export class NaiveState<State> {
     )
     if (session === undefined) return `${number} expired`
     session.lowest = Math.max(session.lowest, body.lowest)
-    for (const responded of session.responses.keys())
+    for (const responded of session.responses.keys()) {
       if (responded < session.lowest) session.responses.delete(responded)
+    }
     if (number < session.lowest) return `${number} ignored`
-    for (let lower = session.lowest; lower < number; lower++)
+    for (let lower = session.lowest; lower < number; lower++) {
       if (!session.responses.has(lower)) return `${number} passed-over`
+    }
     const response = session.responses.get(number) ?? this.#run(command)
     session.responses.set(number, response)
     return `${number} ${response}`

@@ -168,8 +168,9 @@ function withReports(
   members: SavedNodes['members'],
 ): SavedNodes['capacities'] {
   const capacities = new Map(known)
-  for (const { nodeid, role, stateBytesMax } of members)
+  for (const { nodeid, role, stateBytesMax } of members) {
     if (role === 'voter' && stateBytesMax !== null) capacities.set(nodeid, stateBytesMax)
+  }
   return capacities
 }
 

@@ -245,8 +245,9 @@ test('random logs lead to the same states and outcomes on replicas and in a naiv
 
 test('the random logs contained every kind of outcome', () => {
   if (seedAlone !== undefined) return
-  for (const kind of ['result', 'rejected', 'failed', 'expired', 'passed-over', 'ignored', 'paused'])
+  for (const kind of ['result', 'rejected', 'failed', 'expired', 'passed-over', 'ignored', 'paused']) {
     assert.ok((seen.get(kind) ?? 0) > runs / 5, `${kind}: ${seen.get(kind)}`)
+  }
 })
 
 test.run()

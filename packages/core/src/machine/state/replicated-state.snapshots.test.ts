@@ -14,10 +14,11 @@ test('readers cannot change the state, not even after a snapshot was restored', 
   ledger.submit(['push', { n: 1 }])
   const restored = new ReplicatedState(machine)
   restored.restore(ledger.replicated.snapshot())
-  for (const { state } of [ledger.replicated, restored])
+  for (const { state } of [ledger.replicated, restored]) {
     assert.throws(() => {
       ;(state.items[0] as Item).n = 2
     }, /read only/)
+  }
 })
 
 test('a snapshot restores the state, sessions with their answers, timers, time, members and versions', () => {
@@ -137,8 +138,9 @@ test('a damaged snapshot, or one of another machine, is refused, and the state i
     new Uint8Array([1]),
     new Uint8Array([0x85]),
     ledger.replicated.snapshot().subarray(0, -1),
-  ])
+  ]) {
     assert.is(errorOf(() => ledger.replicated.restore(damaged)).code, 'Malformed')
+  }
   assert.is(ledger.replicated.index, 1)
 })
 
@@ -178,8 +180,9 @@ test('a captured snapshot does not show entries that are applied while its chunk
   )
   for (const body of next) ledger.apply(body)
   assert.is.not(Buffer.from(then).equals(ledger.replicated.snapshot()), true)
-  for (const [place, capture] of captures.entries())
+  for (const [place, capture] of captures.entries()) {
     assert.equal(Buffer.concat([...(begun[place] ?? []), joined(capture, () => 10)]), Buffer.from(then))
+  }
 })
 
 test.run()

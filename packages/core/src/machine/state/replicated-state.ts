@@ -241,8 +241,9 @@ export class ReplicatedState<State = unknown> {
 
   /** Like `apply`, with pauses. During a pause, this state may only be read, and appears as before the entry. */
   *applyInSteps(index: Index, body: EntryBody, own: Incarnation, pacer: Pacer): Steps<Applied> {
-    if (index !== this.#group.index + 1)
+    if (index !== this.#group.index + 1) {
       throw new RangeError(`Entry ${index} does not follow ${this.#group.index}, the last that was applied`)
+    }
     if (body.type === 'view') this.#checkVersions(body)
     const migration = this.isMigratedBy(body) ? this.#migration(index, body.versions.machine) : null
     this.#trial = null
@@ -363,8 +364,9 @@ export class ReplicatedState<State = unknown> {
   #checkVersions({ versions }: ViewBody): void {
     checkVersion(this.#machine, versions.machine, 'The group')
     const { machine } = this.#group.versions
-    if (versions.machine < machine)
+    if (versions.machine < machine) {
       throw new RangeError(`The group went back from version ${machine} to ${versions.machine}`)
+    }
   }
 
   #context(
@@ -431,8 +433,9 @@ export class ReplicatedState<State = unknown> {
     const { timers, limits } = this.#group
     const offsetMs = context.timeOfDay - context.now
     // If the time of day was set back, some past cron times come again. So search for them again.
-    if (offsetMs < this.timeOfDayOffsetMs - setBackMsMin)
+    if (offsetMs < this.timeOfDayOffsetMs - setBackMsMin) {
       timers.restartCrons(context.now + this.timeOfDayOffsetMs, context.timeOfDay)
+    }
     if (timers.nextMs(offsetMs) > context.now) return
     context.beginPhase('timers')
     const due = new DueTimers(timers, context.now, offsetMs, limits.timersPerEntryMax)

@@ -48,7 +48,7 @@ test('revisions start at the time in microseconds, and jump to it only in a new 
 
 testRule(test, 'revisions rise in every sequence of forces and restores', 'revisions-borrowed', (State) => {
   // The clocks may have been wrong when the group started. They are right from the backup on.
-  for (const aheadMs of [0, -yearMs, yearMs])
+  for (const aheadMs of [0, -yearMs, yearMs]) {
     for (let restores = 0; restores < 16; restores++) {
       const { replicated, install } = start(State)
       let last = install(0, minuteMs, aheadMs)
@@ -61,6 +61,7 @@ testRule(test, 'revisions rise in every sequence of forces and restores', 'revis
         last = revision
       }
     }
+  }
 })
 
 test('revisions follow the time of day, even if cluster time has lost a year', () => {

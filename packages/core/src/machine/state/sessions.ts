@@ -172,8 +172,9 @@ export class SessionTable {
   applyView(index: Index, view: ViewBody, nowMs: number, limits: MachineLimits): void {
     for (const session of this.all()) this.#update(session, view, nowMs, limits.sessionTimeoutMs)
     for (const { nodeid, pid, incarnation } of view.participants) {
-      if (!this.#byIncarnation.has(incarnation))
+      if (!this.#byIncarnation.has(incarnation)) {
         this.#byIncarnation.set(incarnation, new Session({ nodeid, pid, incarnation }, index))
+      }
     }
     this.#endLongestAbsent(limits.sessionsMax)
   }

@@ -64,7 +64,8 @@ export function countChange(
   const records = advanceRecords(names, details, (name) =>
     JSON.parse(metadata.encoded.get(toKey(name)) ?? '{}'),
   )
-  for (const [name, record] of Object.entries(records ?? {}))
+  for (const [name, record] of Object.entries(records ?? {})) {
     metadata.force(toKey(name), JSON.stringify(record))
+  }
   return records !== null
 }

@@ -61,11 +61,12 @@ testRule(
       [[7, 9, 0, 0], 0],
       [[7, 9, 0, null, null], 0],
       [[7, 8, 9, null, null], 7],
-    ] as const)
+    ] as const) {
       for (const unitMs of [1000, -1000]) {
         const body = withClocks(...clocks.map((each) => each && each * unitMs))
         equal(offsetsIn(State, body), [expected && expected * unitMs], `${clocks} times ${unitMs}`)
       }
+    }
   },
 )
 

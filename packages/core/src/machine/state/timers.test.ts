@@ -35,8 +35,9 @@ test('timers fire in the order of their times, then of their scheduling', () => 
     ['b', 10],
     ['d', 40],
     ['a', 10],
-  ] as const)
+  ] as const) {
     schedule(timers, key, atMs)
+  }
   assert.is(timers.nextMs(0), 10)
   assert.equal(keys(timers.due(30, 0)), ['b', 'a', 'c'])
   assert.equal(keys(timers.all()), ['b', 'a', 'c', 'd'])
@@ -136,8 +137,9 @@ test('a timer keeps only the bytes of its command in memory, not the buffer arou
 
 test('cluster time never goes back, with any type of entry', () => {
   const ledger = new Ledger()
-  for (const body of [tick(2000), tick(1500), tick(2500), commands([], { timeMs: 2600 }), tick(100)])
+  for (const body of [tick(2000), tick(1500), tick(2500), commands([], { timeMs: 2600 }), tick(100)]) {
     ledger.apply(body)
+  }
   assert.is(ledger.replicated.timeMs, 2600)
 })
 
@@ -173,8 +175,9 @@ test('an entry fires at most timersPerEntryMax timers, and the next entries fire
     },
     reducers: {
       plan(_state, _, ctx) {
-        for (const place of [1, 2, 3, 4, 5])
+        for (const place of [1, 2, 3, 4, 5]) {
           ctx.schedule(`${place}`, { afterMs: 2000 - ctx.now }, 'fire', place)
+        }
       },
     },
   })

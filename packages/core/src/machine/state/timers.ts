@@ -215,9 +215,11 @@ export class Timers {
   /** Starts all searches for cron times again, because the time of day was set back from `beforeMs` to `nowMs`. */
   restartCrons(beforeMs: number, nowMs: number): void {
     const { day, postponed } = this.#queues
-    for (const timer of [...day.keys(), ...postponed.keys()])
-      if (timer.cron !== null)
+    for (const timer of [...day.keys(), ...postponed.keys()]) {
+      if (timer.cron !== null) {
         this.#change(timer.key, withCron(timer, restartCron(timer.cron, beforeMs, nowMs)))
+      }
+    }
   }
 
   /** Replaces a timer, or removes it if `next` is `undefined`. Returns false if `timer` is no longer scheduled. */

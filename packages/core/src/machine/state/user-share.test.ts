@@ -50,8 +50,9 @@ function follow(state: State, plan: Plan, ctx: Context): void {
   if (link === undefined) {
     ctx.emit(ctx.dueAt)
     const { load, times = 1 } = plan
-    if (load !== undefined)
+    if (load !== undefined) {
       for (let count = 0; count < times; count++) loads[load](state, `load ${key} ${count}`, ctx)
+    }
   } else if (link === 'done') {
     ctx.start(key, 'follow', { ...plan, chain })
     ctx.stop(key)
@@ -176,7 +177,7 @@ testRule(
   "a user's timers leave room for others, and each runs once when there is room",
   'timers-escape-share',
   (State) => {
-    for (const load of Object.keys(loads) as (keyof typeof loads)[])
+    for (const load of Object.keys(loads) as (keyof typeof loads)[]) {
       for (const chain of chains) {
         const group = new Group({ State })
         const what = `${load} through ${chain}`
@@ -189,6 +190,7 @@ testRule(
         group.pass(3_000)
         equal([group.finished.length, group.postponed], [25, 0], what)
       }
+    }
   },
 )
 
@@ -214,7 +216,7 @@ testRule(
       ['root', ['lease']],
       ['root', ['lease', 'done']],
     ] as const
-    for (const load of ['effects', 'timers'] as const)
+    for (const load of ['effects', 'timers'] as const) {
       for (const [name, chain] of plans) {
         const group = new Group({ State })
         group.start(name, { chain, load }, 30)
@@ -223,6 +225,7 @@ testRule(
         // The migration schedules a timer.
         group.apply(view({ participants: [process(1)], version: 2 }))
       }
+    }
   },
 )
 
@@ -319,7 +322,7 @@ test('postponed timers all run without a pause once there is room', () => {
 })
 
 test("a user's timer that exceeds the share on its own fails once, however full the share is", () => {
-  for (const load of ['effects', 'timers'] as const)
+  for (const load of ['effects', 'timers'] as const) {
     for (const others of [0, 1, 15]) {
       const what = `${load} beside ${others} others`
       const group = new Group({ stateBytesMax: 1e9 })
@@ -336,6 +339,7 @@ test("a user's timer that exceeds the share on its own fails once, however full 
       group.pass(1_000)
       equal([group.finished.length, group.postponed], [others + 1, 0], what)
     }
+  }
 })
 
 test('postponed timers take turns, keep their due time, and can be cancelled', () => {
@@ -358,8 +362,9 @@ test('a postponed cron timer runs once for its time, even if the clocks are set 
     group.fillEffects()
     group.start('user:ann', { chain: ['cron'], load: 'effects' })
     group.pass(29_000)
-    for (const aheadMs of steps)
+    for (const aheadMs of steps) {
       group.apply(view({ participants: [process(1)], clocks: [{ nodeid: 1, aheadMs }] }))
+    }
     is(group.replicated.timeOfDayOffsetMs, steps.at(-1))
     group.free()
     group.pass(20_000)

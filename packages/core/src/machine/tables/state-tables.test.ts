@@ -184,7 +184,7 @@ function rejectWith(data: unknown): never {
 }
 
 test('a command fails if it makes, moves, removes or returns a table', () => {
-  for (const guard of [true, false])
+  for (const guard of [true, false]) {
     for (const [name, act, message] of misplaced) {
       const office = new BoxOffice(guard)
       const { state } = office.replicated
@@ -195,6 +195,7 @@ test('a command fails if it makes, moves, removes or returns a table', () => {
       )
       assert.is(office.replicated.state, state, name)
     }
+  }
   assert.match(
     errorOf(() => encodeCommand('sell', new Table())).message,
     /'sell'.*is a Table, which can only/,

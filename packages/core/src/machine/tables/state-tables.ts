@@ -93,8 +93,9 @@ export class StateTables {
   listIndexes(state: unknown): string[] {
     const indexes: string[] = []
     this.#mapTables(state, (table, place) => {
-      for (const name of Object.keys(internalsOf(table).tree.indexFunctions ?? {}))
+      for (const name of Object.keys(internalsOf(table).tree.indexFunctions ?? {})) {
         indexes.push(`${place}.${name}`)
+      }
       return table
     })
     return indexes
@@ -118,9 +119,11 @@ export class StateTables {
   /** @throws {QuorateError} `BadOption`: a reducer has added, moved or removed a table */
   checkPlaces(state: object, before: object): void {
     const partsBefore = propertiesOf(before)
-    if (this.#hasParts)
+    if (this.#hasParts) {
       for (const [name, part] of Object.entries(state)) checkTables(`state.${name}`, part, partsBefore[name])
-    else checkTables('state', state, before)
+    } else {
+      checkTables('state', state, before)
+    }
   }
 
   /** Replaces the value at each place that can have a table, such as `jobs`, or `cron.jobs` in a combined machine. */
@@ -161,16 +164,20 @@ function checkTables(path: string, state: unknown, before: unknown): void {
   if (state === before) return
   const values = propertiesOf(state)
   const valuesBefore = propertiesOf(before)
-  for (const [name, value] of Object.entries(values))
-    if (value instanceof Table && value !== valuesBefore[name])
+  for (const [name, value] of Object.entries(values)) {
+    if (value instanceof Table && value !== valuesBefore[name]) {
       badOption(
         `A reducer put a Table at ${path}.${name}, which only initial and migrate can do. Copy its entries instead`,
       )
-  for (const [name, value] of Object.entries(valuesBefore))
-    if (value instanceof Table && value !== values[name])
+    }
+  }
+  for (const [name, value] of Object.entries(valuesBefore)) {
+    if (value instanceof Table && value !== values[name]) {
       badOption(
         `A reducer removed the Table at ${path}.${name}. Call its clear() instead, or remove it in migrate`,
       )
+    }
+  }
 }
 
 /** @param journal records changes of the table; `null` makes the table read-only */
@@ -178,10 +185,11 @@ function ownerOf(path: string, journal: TableJournal | null): TableOwner {
   return {
     path,
     assertWritable() {
-      if (journal === null || !journal.isWritable)
+      if (journal === null || !journal.isWritable) {
         badOption(
           `Only the machine's reducers can write into ${path}, while they run. Submit a command that does it`,
         )
+      }
     },
     note: (undo) => journal?.note(undo),
   }

@@ -51,10 +51,12 @@ function* seekItems(
   last?: IndexItem,
 ): Iterable<CursorEntry> {
   if (last && reverse && (below === undefined || compareItems(last, below) < 0)) below = last
-  if (last && !reverse && (from === undefined || compareItems(last, from) >= 0))
+  if (last && !reverse && (from === undefined || compareItems(last, from) >= 0)) {
     from = { by: last.by, key: `${last.key}\0` }
-  for (const item of tree.indexItems(index, { from, below, reverse }))
+  }
+  for (const item of tree.indexItems(index, { from, below, reverse })) {
     yield [formatItem(item), tree.get(item.key), item.key]
+  }
 }
 
 const formatItem = ({ by, key }: IndexItem): string => `${typeof by}:${key.length}:${key}${by}`

@@ -120,12 +120,13 @@ const mistakes: readonly (readonly [string, (table: ReturnType<typeof jobs>) => 
   ['NaN as index key', () => jobs().indexedBy({ n: () => Number.NaN }), /'n'.*returned NaN/],
 ]
 
-for (const [name, act, message] of mistakes)
+for (const [name, act, message] of mistakes) {
   test(`the error for ${name} says what to do`, () => {
     const error = errorOf(() => act(jobs()))
     assert.is(error.code, 'BadOption')
     assert.match(error.message, message)
   })
+}
 
 const one = incarnation(1)
 let addedMs = 0
@@ -269,7 +270,10 @@ const reindexed = defineMachine({
   reducers: {},
 })
 
-for (const [name, machine] of Object.entries({ 'into a new table': reshaped, 'without migrate': reindexed }))
+for (const [name, machine] of Object.entries({
+  'into a new table': reshaped,
+  'without migrate': reindexed,
+})) {
   test(`after a migration ${name}, a table has the indexes of the new version`, () => {
     type State = { readonly jobs: ReadonlyTable<unknown, { status: string }> }
     const find = ({ jobs }: State) => ['old', 'older!'].map((each) => keysOf(jobs.where('status', each)))
@@ -292,5 +296,6 @@ for (const [name, machine] of Object.entries({ 'into a new table': reshaped, 'wi
     restored.restore(replicated.snapshot())
     assert.equal(find(restored.state), ['', 'a'])
   })
+}
 
 test.run()

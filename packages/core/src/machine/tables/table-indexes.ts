@@ -135,12 +135,14 @@ function isEqual(a: readonly IndexKey[], b: readonly IndexKey[]): boolean {
 function checkedKeys(index: string, returned: unknown): readonly IndexKey[] {
   if (returned === undefined) return none
   const keys = Array.isArray(returned) ? returned : [returned]
-  for (const key of keys)
-    if (!isIndexKey(key))
+  for (const key of keys) {
+    if (!isIndexKey(key)) {
       badOption(
         `The index '${index}' of a table returned ${messageOf(key)}. Return a string, number, bigint or boolean, an ` +
           'array of them, or undefined to leave the entry out',
       )
+    }
+  }
   return keys
 }
 

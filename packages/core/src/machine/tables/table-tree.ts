@@ -210,9 +210,11 @@ export class TableTree {
   /** Returns the entries whose values differ from those of an earlier version, in the order of keys. */
   changesSince(earlier: TableTree): EntryChange[] {
     const changes: EntryChange[] = []
-    for (const [key, before, after] of diffTrees(earlier.#tree, this.#tree))
-      if (before === undefined || after === undefined || !isEqual(before, after))
+    for (const [key, before, after] of diffTrees(earlier.#tree, this.#tree)) {
+      if (before === undefined || after === undefined || !isEqual(before, after)) {
         changes.push({ key, before: unstored(before), after: unstored(after) })
+      }
+    }
     return changes
   }
 

@@ -92,8 +92,9 @@ test('console.log shows a table like a Map, and only the first entries of a larg
   const many = new Table([...Array(1000).keys()].map((at) => [`k${at}`, at]))
   const [, last] = [...many].slice(98, 100)
   assert.match(inspect(many), new RegExp(`'${last?.[0]}' => ${last?.[1]}\\s*\\} and 900 more$`))
-  for (const maxArrayLength of [null, Number.POSITIVE_INFINITY])
+  for (const maxArrayLength of [null, Number.POSITIVE_INFINITY]) {
     assert.match(inspect(many, { maxArrayLength }), /'k999' => 999\s*\}$/)
+  }
 })
 
 test('an iteration does not show changes that are made meanwhile', () => {
@@ -158,11 +159,12 @@ test('values are readonly for the compiler, except in the callback of `update`',
     // @ts-expect-error
     own.get('a')?.list.push(2)
   })
-  for (const [, value] of own.range())
+  for (const [, value] of own.range()) {
     assert.throws(() => {
       // @ts-expect-error
       value.list = []
     })
+  }
   own.update('a', ({ list }) => void list.push(2))
   const again: readonly number[] | undefined = own.get('a')?.list
   assert.equal(again, [1, 2])
@@ -196,11 +198,12 @@ test('range and prefix refuse wrong options', () => {
     { limit: -1 },
     { limit: 0.5 },
     { limit: '1' },
-  ] as never[])
+  ] as never[]) {
     assert.match(
       errorOf(() => table().range(range)).message,
       /^The range of a table: (from and below|limit) must be/,
     )
+  }
   // Without this error, a string in place of the options would select all entries.
   assert.match(errorOf(() => table().range('a' as never)).message, /must be an object such as .*\(got 'a'\)/)
   assert.match(
@@ -212,8 +215,9 @@ test('range and prefix refuse wrong options', () => {
     /there is no option limt\. Did you mean limit/,
   )
   assert.match(errorOf(() => table().prefix('a', { from: 'b' } as never)).message, /there is no option from/)
-  for (const prefix of [1, undefined] as never[])
+  for (const prefix of [1, undefined] as never[]) {
     assert.match(errorOf(() => table().prefix(prefix)).message, /the prefix must be a string/)
+  }
 })
 
 test('changesSince returns the entries that differ from an earlier version, in the order of their keys', () => {
@@ -240,13 +244,15 @@ test('count is right in a deep tree, after deletions, and for a copy that shares
   const keyAt = (place: number): string => `${place}`.padStart(5, '0')
   const table = new Table(Array.from({ length: 5_000 }, (_, place) => [keyAt(place), place] as const))
   const before = table.indexedBy({})
-  for (let place = 0; place < 5_000; place++)
+  for (let place = 0; place < 5_000; place++) {
     if (place % 7 !== 0 && place % 1_000 > 100) table.delete(keyAt(place))
-  for (const each of [table, before])
+  }
+  for (const each of [table, before]) {
     for (let place = 0; place < 5_100; place += 131) {
       const range = { from: keyAt(place), below: keyAt((place * 37) % 5_200) }
       assert.is(each.count(range), [...each.range(range)].length)
     }
+  }
 })
 
 test('a value that is no key selects no row, in any method of a table', () => {
@@ -268,8 +274,8 @@ test('a value that is no key selects no row, in any method of a table', () => {
     range: bounds((range) => docs.range(range).next().value),
     whereRange: bounds((range) => docs.whereRange('org', range).next().value),
   }
-  for (const [method, each] of Object.entries(uses))
-    for (const use of each)
+  for (const [method, each] of Object.entries(uses)) {
+    for (const use of each) {
       for (const value of [undefined, null, Number.NaN, [], ['a'], ['acme'], {}, { from: '' }]) {
         let found: unknown
         try {
@@ -279,6 +285,8 @@ test('a value that is no key selects no row, in any method of a table', () => {
         }
         assert.not(found, `${method} with ${inspect(value)}`)
       }
+    }
+  }
   const withoutKey = ['constructor', 'size', 'clear', 'first', 'last', 'indexedBy', 'changesSince', 'toJSON']
   assert.equal(
     [...Object.keys(uses), ...withoutKey].sort(),

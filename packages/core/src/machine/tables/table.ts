@@ -311,9 +311,11 @@ export class Table<in out Value, Keys extends TableIndexKeys<Keys> = Record<neve
   ): Table<Value, NewKeys> {
     const owner = newTableOwner()
     this.#owner.reads?.rows({})
-    for (const [name, keyOf] of Object.entries(indexes))
-      if (typeof keyOf !== 'function')
+    for (const [name, keyOf] of Object.entries(indexes)) {
+      if (typeof keyOf !== 'function') {
         badOption(`indexedBy: '${name}' must be a function, such as (value) => value.${name}`)
+      }
+    }
     return tableFrom(this.#tree.indexedBy(indexes as IndexFunctions), owner) as unknown as Table<
       Value,
       NewKeys
@@ -379,10 +381,11 @@ export class Table<in out Value, Keys extends TableIndexKeys<Keys> = Record<neve
    * replica has received a snapshot from another one: it compares all entries.
    */
   changesSince(earlier: ReadonlyTable<Value>): TableChange<Value>[] {
-    if (!(earlier instanceof Table))
+    if (!(earlier instanceof Table)) {
       badOption(
         `changesSince: the argument must be an earlier version of the table (got ${inspect(earlier)})`,
       )
+    }
     for (const table of [this, earlier]) table.#owner.reads?.rows({})
     const changes = this.#tree.changesSince(earlier.#tree)
     for (const { before, after } of changes) for (const value of [before, after]) this.#lend(value)
@@ -408,11 +411,12 @@ export class Table<in out Value, Keys extends TableIndexKeys<Keys> = Record<neve
 
   *#pairs(pairs: Iterable<Pair>, limit = Number.POSITIVE_INFINITY): TableEntries<Value> {
     let left = limit
-    if (left > 0)
+    if (left > 0) {
       for (const pair of pairs) {
         yield this.#lendPair(pair)
         if (--left === 0) return
       }
+    }
   }
 
   #edge(isLast: boolean): [string, Immutable<Value>] | undefined {
@@ -444,22 +448,24 @@ export class Table<in out Value, Keys extends TableIndexKeys<Keys> = Record<neve
     const names = Object.keys(this.#tree.indexFunctions ?? {})
     if (names.includes(index)) return
     const { path } = this.#owner
-    if (names.length === 0)
+    if (names.length === 0) {
       badOption(
         `${path}.${method}('${index}', …): the table has no indexes. Define them in initial, with ` +
           `indexedBy({ ${index}: … })`,
       )
+    }
     badOption(`${path}.${method}: ${unknownName([index], names, 'index ')}`)
   }
 
   #checkKey(key: unknown): void {
     const { path } = this.#owner
     if (typeof key !== 'string') badOption(`${path}.set(${inspect(key)}, …): the key must be a string`)
-    if (key.length > keyLengthMax)
+    if (key.length > keyLengthMax) {
       badOption(
         `${path}.set('${key.slice(0, 20)}…', …): the key must have at most ${keyLengthMax} UTF-16 code units (got ` +
           `${key.length}). If the key comes from a client, check its length first`,
       )
+    }
   }
 }
 
@@ -490,8 +496,9 @@ function inspectTable(
 }
 
 function newTableOwner(): TableOwner {
-  if (!mayMakeTable())
+  if (!mayMakeTable()) {
     badOption('A reducer cannot make a Table. Make it in initial or migrate, and fill it in the reducer')
+  }
   return noOwner
 }
 
@@ -503,8 +510,9 @@ const onlyKey = (key: unknown): Bounds =>
 
 /** Returns the first string that sorts after all strings with this prefix; `undefined` if there is none. */
 function endOfPrefix(prefix: string): string | undefined {
-  if (typeof prefix !== 'string')
+  if (typeof prefix !== 'string') {
     badOption(`Table.prefix: the prefix must be a string (got ${inspect(prefix)})`)
+  }
   let end = prefix.length
   while (end > 0 && prefix.charCodeAt(end - 1) === 0xffff) end--
   return end === 0
@@ -528,28 +536,35 @@ function lowestItem(name: string, by: IndexKey | undefined): IndexItem | undefin
 
 /** Without this check, a misspelt option or a missing value would select all entries. */
 function checkOptions(range: TableRange<unknown>, names: readonly string[] = rangeNames): void {
-  if (typeof range !== 'object' || range === null || Array.isArray(range))
+  if (typeof range !== 'object' || range === null || Array.isArray(range)) {
     badOption(
       `The range of a table must be an object such as { from: 'a', below: 'b' } (got ${inspect(range)})`,
     )
+  }
   failOnProblem('The range of a table: ', unknownName(Object.keys(range), names, 'option '))
-  for (const name of boundNames)
-    if (name in range && range[name] === undefined)
+  for (const name of boundNames) {
+    if (name in range && range[name] === undefined) {
       badOption(`The range of a table: ${name} is undefined. For a range without this bound, leave it out`)
+    }
+  }
   const { limit } = range
-  if (limit !== undefined && !(Number.isSafeInteger(limit) && limit >= 0))
+  if (limit !== undefined && !(Number.isSafeInteger(limit) && limit >= 0)) {
     badOption(`The range of a table: limit must be an integer of at least 0 (got ${inspect(limit)})`)
+  }
 }
 
 function checkBounds({ from, below }: TableRange): void {
-  for (const bound of [from, below])
-    if (bound !== undefined && typeof bound !== 'string')
+  for (const bound of [from, below]) {
+    if (bound !== undefined && typeof bound !== 'string') {
       badOption(`The range of a table: from and below must be strings (got ${inspect(bound)})`)
+    }
+  }
 }
 
 function checkIndexKey(name: string, key: unknown): void {
-  if (!isIndexKey(key))
+  if (!isIndexKey(key)) {
     badOption(`${name} must be an index key: a string, number, bigint or boolean (got ${inspect(key)})`)
+  }
 }
 
 /** Returns the names of a table's indexes. */

@@ -113,8 +113,9 @@ const sharedReducers: { readonly [name: string]: SharedReducer } = {
     return state[side].delete(key) || reject()
   },
   fill(state, { side, key, count, value }, reject) {
-    for (let at = 0; at < count * 4; at++)
+    for (let at = 0; at < count * 4; at++) {
       state[side].set(`${key}${(at * 37) % 101}`, at % 5 === 0 ? value : at)
+    }
     if (count % 6 === 0) reject()
     return state[side].size
   },
@@ -404,8 +405,9 @@ class Run {
     assert.is(this.#follower.digest(), this.#replicated.digest(), this.#where)
     this.#copies[index] = plainNaive(this.#naive.state)
     this.#checkRecords(outcomes, sent)
-    for (const { type } of outcomes)
+    for (const { type } of outcomes) {
       seen[type === 'result' ? 'results' : type === 'failed' ? 'failures' : 'rejections'] += 1
+    }
     seen.entriesMax = Math.max(seen.entriesMax, this.#replicated.state.left.size)
   }
 
@@ -423,8 +425,9 @@ class Run {
   }
 
   #keepStateOrSnapshot(index: number, body: EntryBody): void {
-    if (this.#choose(8) === 0)
+    if (this.#choose(8) === 0) {
       this.#kept.push({ state: this.#replicated.state, before: plain(this.#replicated.state) })
+    }
     if (this.#capture === null) this.#beginSnapshot()
     else this.#continueSnapshot(this.#capture, index, body)
   }
@@ -464,12 +467,13 @@ class Run {
 
   #checkHistory(): void {
     const { first, last } = this.#history
-    for (let index = first; index <= last; index++)
+    for (let index = first; index <= last; index++) {
       assert.equal(
         plain(this.#history.at(index) as State),
         this.#copies[index],
         `${this.#where}, at ${index}`,
       )
+    }
     for (const index of [first - 1, last + 1]) assert.is(this.#history.at(index), undefined, this.#where)
     seen.historic += last - first
   }

@@ -54,8 +54,9 @@ export function highestEpoch(members: readonly Pick<Promised, 'promise'>[]): Epo
   let highest: EpochRecord | undefined
   for (const { promise } of members) {
     if (promise.blank) continue
-    if (highest === undefined || compareBallots(promise.epoch.ballot, highest.ballot) > 0)
+    if (highest === undefined || compareBallots(promise.epoch.ballot, highest.ballot) > 0) {
       highest = promise.epoch
+    }
   }
   return highest
 }
@@ -90,8 +91,9 @@ export function isIntact({ nodeid, promise }: Promised, highest: EpochRecord | u
 export function chooseLog(set: VoterSet, voters: readonly Promised[], all: readonly Promised[]): Choice {
   const candidates = candidatesOf(all)
   const start = highestCommit(all)
-  if (start === null)
+  if (start === null) {
     return { choice: 'broken-order', index: Math.max(...all.map(({ promise }) => promise.commit)) }
+  }
   const followers = candidates.filter(({ promise }) => shownChain(promise, start.index) === start.chain)
   if (followers.length === 0) return { choice: 'base', base: start }
   const { participants } = highestEpoch(candidates) as EpochRecord

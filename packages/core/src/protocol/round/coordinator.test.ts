@@ -127,7 +127,7 @@ test('at the longest collection timeout, rounds are postponed again, so that the
   assert.ok(ensemble.actor(1).state.delayedRoundMs)
 })
 
-for (const other of ['blank', 'intact'])
+for (const other of ['blank', 'intact']) {
   test(`a coordinator reports no obstacle while its own PROMISE is late, and node 3 is ${other}`, () => {
     const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)
     if (other === 'blank') ensemble.restartBlank(3)
@@ -140,6 +140,7 @@ for (const other of ['blank', 'intact'])
     ensemble.deliver()
     assert.is(ensemble.actor(1).obstacle, other === 'blank' ? 'no-quorum' : 'none')
   })
+}
 
 test('a PREPARE with another ring or from outside the view is ignored', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3, 4)

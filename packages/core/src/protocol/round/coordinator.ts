@@ -315,9 +315,11 @@ function installAt(
   const machine = commonVersion(responses, 'machineVersions')
   const protocol = commonVersion(responses, 'protocolVersions')
   const versions = { protocol, machine, names: commonNames(responses, machine) }
-  if (responses.every(({ promise }) => canRun(promise, versions)))
+  if (responses.every(({ promise }) => canRun(promise, versions))) {
     sendInstall(deciding, responses, base, { voters, versions, upgrade: null })
-  else reportObstacle(state, versionObstacle(versions, responses))
+  } else {
+    reportObstacle(state, versionObstacle(versions, responses))
+  }
 }
 
 /** Returns the end of the chosen log. If the PROMISEs allow no safe choice, reports why and returns `null`. */

@@ -98,7 +98,7 @@ function withSlowVoter(slow: number, protocol?: Protocol): Ensemble {
   return ensemble
 }
 
-for (const slow of [1, 2])
+for (const slow of [1, 2]) {
   for (const logOf of [null, slow]) {
     const title = `node 1 does not reject an order because node ${slow} is late (logOf: ${logOf})`
     testRule(test, title, 'late-voter-rejects-force', (protocol) => {
@@ -112,11 +112,12 @@ for (const slow of [1, 2])
       for (const id of [1, 2]) assert.ok(ensemble.actor(id).state.active)
     })
   }
+}
 
 for (const [coordinator, slow] of [
   [1, 2],
   [2, 1],
-] as const)
+] as const) {
   test(`node ${coordinator} rejects an order within seconds if node ${slow} never responds`, () => {
     const ensemble = withSlowVoter(slow)
     ensemble.force(coordinator, { missing: [3, 4, 5] })
@@ -124,6 +125,7 @@ for (const [coordinator, slow] of [
     assert.ok(ensemble.takeTranscript().includes(`${coordinator}! no-quorum: ${slow}`))
     assert.is(ensemble.actor(coordinator).state.force, null)
   })
+}
 
 test('a PROMISE that arrives after the rejection of an order does not carry it out', () => {
   const ensemble = withSlowVoter(2)

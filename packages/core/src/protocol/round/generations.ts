@@ -20,8 +20,9 @@ export function forcedGeneration(random: number, generation: Ballot, parents: re
 
 /** Whether an operator has given up the generation `earlier` for `later` (R5.50). */
 export function replaces(later: GroupId, earlier: GroupId): boolean {
-  if (later.random !== earlier.random || compareBallots(later.generation, earlier.generation) <= 0)
+  if (later.random !== earlier.random || compareBallots(later.generation, earlier.generation) <= 0) {
     return false
+  }
   return !isForced(earlier) || later.replaced.some((each) => sameBallot(each, earlier.generation))
 }
 

@@ -99,8 +99,9 @@ for (const [abandoned, live, fault] of [
     write(ensemble, live, 'more')
     expectNodes(ensemble, { [live]: 'both live more', [abandoned]: 'both abandoned (siblings)' })
     assert.is(ensemble.actor(live).state.adoptions, adoptions)
-    for (const id of [1, 2])
+    for (const id of [1, 2]) {
       assert.equal(findConflict(ensemble.actor(id).state), { reason: 'siblings', sides: [[1], [2]] })
+    }
   })
 }
 
@@ -168,10 +169,10 @@ test('a voter does not try to hand over to a sibling', () => {
   }
 })
 
-for (const restarted of [[], [2], [3], [2, 3]])
-  for (const bystander of ['earlier', 'blank'])
+for (const restarted of [[], [2], [3], [2, 3]]) {
+  for (const bystander of ['earlier', 'blank']) {
     test(`any node can choose either side (restarted: [${restarted}], node 1 is ${bystander})`, () => {
-      for (const at of [1, 2, 3])
+      for (const at of [1, 2, 3]) {
         for (const chosen of [2, 3]) {
           const ensemble = forcedApart([2, 3])
           for (const id of restarted) restart(ensemble, id)
@@ -187,7 +188,10 @@ for (const restarted of [[], [2], [3], [2, 3]])
           expectUnited(ensemble, [1, 2, 3], `all ${chosen}`)
           assert.equal(ensemble.actor(at).state.voters.nodeids, [chosen])
         }
+      }
     })
+  }
+}
 
 testRule(
   test,
@@ -316,12 +320,13 @@ test('a forced group and a new one, as after a restore, keep their data and repo
   write(ensemble, 2, 'new')
   merge(ensemble, [1, 2])
   expectNodes(ensemble, { 1: 'all 1', 2: 'new' })
-  for (const id of [1, 2])
+  for (const id of [1, 2]) {
     assert.equal(findConflict(ensemble.actor(id).state), {
       reason: 'strangers',
       nodeids: [3 - id],
       data: 'both',
     })
+  }
 })
 
 test.run()

@@ -48,8 +48,9 @@ function findSides(state: State): GroupId[] {
     .map(({ group }) => group)
     .sort((a, b) => compareBallots(b.generation, a.generation))
   const latest: GroupId[] = []
-  for (const group of newestFirst)
+  for (const group of newestFirst) {
     if (!latest.some((each) => sameGroup(each, group) || replaces(each, group))) latest.push(group)
+  }
   return latest.filter((group) => latest.some((each) => areSiblings(each, group)))
 }
 

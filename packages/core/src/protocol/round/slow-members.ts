@@ -38,8 +38,9 @@ export function chargeWait(state: State, promise: PromiseState, from: Process): 
   const budget = waitBudgets.get(key) ?? { fullAtMs: 0, wasPrompt: false }
   const isPrompt = waitMs <= timeouts.collectionMs
   if (isPrompt && budget.wasPrompt) budget.fullAtMs = 0
-  else if (!isPrompt && mayWaitFor(state, key))
+  else if (!isPrompt && mayWaitFor(state, key)) {
     budget.fullAtMs = Math.max(nowMs, budget.fullAtMs) + refillFactor * Math.min(waitMs, collectionMs)
+  }
   budget.wasPrompt = isPrompt
   waitBudgets.set(key, budget)
 }

@@ -135,8 +135,9 @@ test('an INSTALL of another group does not stop a replica that it lists', () => 
     ...each,
     incarnation: (each.incarnation + 1) as Incarnation,
   }))
-  for (const participants of [install.participants, renamed])
+  for (const participants of [install.participants, renamed]) {
     for (const id of [1, 2, 3]) ensemble.inject(id, 4, { ...install, ballot, group, participants })
+  }
   ensemble.submit(1, 'word')
   ensemble.pass(1000)
   for (const id of [1, 2, 3]) assert.is(ensemble.words(id), 'word')
@@ -437,8 +438,9 @@ function knownToLearnerOnly(protocol?: Protocol): Ensemble {
 function assertOneGroup(ensemble: Ensemble): void {
   const { group, commit } = ensemble.actor(1).state
   assert.ok(commit > 0)
-  for (const { state, stopped } of ensemble.actors.values())
+  for (const { state, stopped } of ensemble.actors.values()) {
     assert.equal([state.group, state.commit, stopped], [group, commit, null])
+  }
 }
 
 const unstored = 'a learner whose group never began joins the group that the voters begin'

@@ -160,8 +160,9 @@ function inLatestGeneration(
     const { from, promise } = response
     const latest = latestClaim(promise, chosen, [...responses, { promise: state }])
     if (promise.group === null || sameGroup(promise.group, latest.group as GroupId)) return response
-    if (from.nodeid === round.force?.logOf && !areSiblings(promise.group, chosen?.group ?? null))
+    if (from.nodeid === round.force?.logOf && !areSiblings(promise.group, chosen?.group ?? null)) {
       return response
+    }
     return {
       ...response,
       promise: { ...response.promise, ...nothing, group: latest.group, voters: latest.voters },

@@ -150,7 +150,7 @@ test('a trial that fails on one node prevents the switch', () => {
   )
 })
 
-for (const hung of all)
+for (const hung of all) {
   test(`the group switches if node ${hung} hangs in its trial`, () => {
     const ensemble = almostUpgraded()
     upgradeLast(ensemble)
@@ -160,6 +160,7 @@ for (const hung of all)
     ensemble.pass(2000)
     assert.equal([ensemble.words(other), ensemble.actor(other).machine.versions.machine], ['word', 2])
   })
+}
 
 test('no round begins while a majority is still in its trial', () => {
   const ensemble = almostUpgraded()
@@ -175,7 +176,7 @@ function submit(ensemble: Ensemble, word: string): void {
   ensemble.pass(60_000)
 }
 
-for (const fault of ['hold-ignored', 'rounds-while-held'] as const)
+for (const fault of ['hold-ignored', 'rounds-while-held'] as const) {
   testRule(test, 'a held group commits without further rounds', fault, (protocol) => {
     const ensemble = almostUpgraded(protocol)
     submit(ensemble, 'hold')
@@ -185,6 +186,7 @@ for (const fault of ['hold-ignored', 'rounds-while-held'] as const)
     submit(ensemble, 'new')
     assert.equal([versions(ensemble), installs(ensemble), ensemble.words(3)], [[1, 1, 1], [], 'hold new'])
   })
+}
 
 test('a held group accepts an old build, and switches at the release', () => {
   const ensemble = almostUpgraded()
@@ -222,8 +224,9 @@ test("a hold also keeps the protocol's version", () => {
   const ensemble = Ensemble.running({ voters: all }, ...all)
   const protocols = () => ofEach(ensemble, ({ machine }) => machine.versions.protocol)
   submit(ensemble, 'hold')
-  for (const id of all)
+  for (const id of all) {
     ensemble.start(id, { protocolVersions: { lowest: 1, highest: 2 } }, ensemble.crash(id))
+  }
   ensemble.view(all)
   submit(ensemble, 'word')
   assert.equal(protocols(), [1, 1, 1])
@@ -234,7 +237,7 @@ test("a hold also keeps the protocol's version", () => {
 const refund = "command 'refund'"
 const addsRefund = { added: [refund], removed: [] }
 
-for (const changed of [1, 3])
+for (const changed of [1, 3]) {
   testRule(test, `node ${changed} is left out if it has other names`, 'other-names-counted', (protocol) => {
     const ensemble = Ensemble.running({ voters: all, protocol }, ...all)
     ensemble.start(changed, runs(1, 1, [refund]), ensemble.crash(changed))
@@ -247,6 +250,7 @@ for (const changed of [1, 3])
     const obstacle = { reason: 'version', needed, nodeids: [changed], names: addsRefund }
     assert.equal(ensemble.actor(changed).state.obstacle, obstacle)
   })
+}
 
 test('a group does not begin with different names, and the report blames the minority', () => {
   const ensemble = new Ensemble({ voters: all })

@@ -44,8 +44,9 @@ export function nextVersions(
       voters,
       tried.map(({ from }) => from.nodeid),
     )
-  )
+  ) {
     return { versions: target, upgrade: null }
+  }
   if (!everyVoter) return { versions, upgrade: null }
   const haveBase = voting.every(({ promise }) => shownChain(promise, base.index) === base.chain)
   const isTrial = isOrdinary && haveBase && !state.isUpgradeHeld // R5.49

@@ -74,7 +74,7 @@ test('a voter that has handed over does not vote again in a later round', () => 
 const steps = Array.from({ length: 12 }, (_, count) => count)
 
 test('two voters that stop concurrently both finish, whenever the second one starts', () => {
-  for (const first of [1, 2])
+  for (const first of [1, 2]) {
     for (const count of steps) {
       const ensemble = pair()
       leave(ensemble, first)
@@ -90,6 +90,7 @@ test('two voters that stop concurrently both finish, whenever the second one sta
       meet(ensemble, [1, 2])
       assert.ok(commits(ensemble, 1, 'again'))
     }
+  }
 })
 
 test('if the leaving voter crashes in any step, the other one needs at most a fencing report', () => {

@@ -58,8 +58,9 @@ export function findEvidence(
   const absent = missing.filter((nodeid) => votesIn(epoch, nodeid))
   // The view waits because of a restore, or of a lost store.
   if (absent.length === 0) return { data: 'unknown', nodeids: missing }
-  if (!hasWitness(attendance, epoch))
+  if (!hasWitness(attendance, epoch)) {
     return { data: absent.length === votersIn(epoch).length ? 'behind' : 'unknown', nodeids: absent }
+  }
   const reported = listFenced(attendance, epoch)
   return { data: 'awaits-fencing', nodeids: absent.filter((nodeid) => !reported.includes(nodeid)) }
 }

@@ -23,13 +23,14 @@ export function overloaded(count: number, bytes: number): QuorateError {
 }
 
 export function commandFailed(failure: MachineFailure | null): QuorateError {
-  if (failure === null)
+  if (failure === null) {
     return new QuorateError(
       'CommandFailed',
       'The reducer threw an error. Nothing was changed. The error is not known here, because the command ran before ' +
         "this replica's snapshot, or as an earlier copy. Submit it as a new command to see the error",
       { outcome: 'unapplied' },
     )
+  }
   const { name, error: cause } = failure
   const message = `'${name}' failed: ${explain(cause)}. Nothing was changed. Check the input, and fix the reducer`
   return new QuorateError('CommandFailed', message, { cause, outcome: 'unapplied' })
@@ -37,8 +38,9 @@ export function commandFailed(failure: MachineFailure | null): QuorateError {
 
 export function describeMachineFailure(index: Index, { phase, name, error }: MachineFailure): string {
   const why = explain(error)
-  if (phase === 'migration')
+  if (phase === 'migration') {
     return `The state cannot be migrated: ${why}. The group keeps its version. Start a build whose migrate works`
+  }
   return `${describeFunction({ phase, name })} failed at entry ${index}: ${why}. Its changes were undone. Fix the machine`
 }
 
@@ -148,8 +150,9 @@ export function withCallerStack<T>(result: Promise<T>): Promise<T> {
   const call: { stack?: string } = {}
   Error.captureStackTrace(call, withCallerStack)
   return result.catch((error) => {
-    if (error instanceof QuorateError || error instanceof Rejection)
+    if (error instanceof QuorateError || error instanceof Rejection) {
       error.stack = `${headOf(error)}${call.stack?.slice(headOf(call).length)}`
+    }
     throw error
   })
 }
@@ -181,10 +184,12 @@ export function noQuorum(standing: Standing): QuorateError {
 }
 
 export function whyNotPrimary({ obstacle, members, catchingUp }: Standing): string {
-  if (members.length === 0)
+  if (members.length === 0) {
     return 'the local daemon is down, or has not reported any members yet. Check that it runs'
-  if (catchingUp !== null)
+  }
+  if (catchingUp !== null) {
     return `this replica is catching up, at entry ${catchingUp.from} of ${catchingUp.to}. Give it more time`
+  }
   return `the view has ${nodes(members.map(({ nodeid }) => nodeid))}; ${obstacle === null ? noObstacle : describeObstacle(obstacle)}`
 }
 

@@ -83,14 +83,16 @@ const callNames = namesOf<CallOptions>({ deadlineMs: true, signal: true })
 
 /** @param known names of the options that the call accepts */
 export function checkCallOptions(call: CallOptions, known: readonly string[] = callNames): void {
-  if (typeof call !== 'object' || call === null)
+  if (typeof call !== 'object' || call === null) {
     bad(`The options of a call must be an object with ${known.join(' and ')} (got ${inspect(call)})`)
+  }
   checkSignalOption(call)
   const problem = unknownName(Object.keys(call), known, 'option ')
   if (problem !== null) bad(`Options of a call: ${problem}`)
   const { deadlineMs } = call
-  if (deadlineMs !== undefined && !(typeof deadlineMs === 'number' && deadlineMs >= 0))
+  if (deadlineMs !== undefined && !(typeof deadlineMs === 'number' && deadlineMs >= 0)) {
     bad(`deadlineMs must be a number of milliseconds, at least 0 (got ${inspect(deadlineMs)})`)
+  }
 }
 
 const onceNames = namesOf<OnceOptions>({ deadlineMs: true, signal: true, idempotency: true })
@@ -121,10 +123,12 @@ const idempotencyNames = namesOf<Idempotency>({
 
 export function checkSubmitOptions(call: SubmitOptions): void {
   checkCallOptions(call, submitNames)
-  if (call.caller !== undefined && !isCaller(call.caller))
+  if (call.caller !== undefined && !isCaller(call.caller)) {
     bad(`caller must be an object with the strings name and role (got ${inspect(call.caller)})`)
-  if (call.onApplied !== undefined && typeof call.onApplied !== 'function')
+  }
+  if (call.onApplied !== undefined && typeof call.onApplied !== 'function') {
     bad(`onApplied must be a function (got ${inspect(call.onApplied)})`)
+  }
   if (call.idempotency !== undefined) checkIdempotency(Object(call.idempotency))
 }
 
@@ -138,29 +142,37 @@ function checkIdempotency(idempotency: Idempotency): void {
     fingerprint = [],
     isOperator = false,
   } = idempotency
-  for (const [name, text] of Object.entries({ client, key }))
-    if (!isIdempotencyName(text))
+  for (const [name, text] of Object.entries({ client, key })) {
+    if (!isIdempotencyName(text)) {
       bad(`idempotency.${name} must have 1 to ${idempotencyKeyLengthMax} characters (got ${inspect(text)})`)
-  if (sequence !== undefined && !(Number.isSafeInteger(sequence) && sequence >= 1))
+    }
+  }
+  if (sequence !== undefined && !(Number.isSafeInteger(sequence) && sequence >= 1)) {
     bad(`idempotency.sequence must be a whole number of at least 1 (got ${inspect(sequence)})`)
-  if ((notAfterMs !== undefined || sequence !== undefined) && !Number.isFinite(notAfterMs))
+  }
+  if ((notAfterMs !== undefined || sequence !== undefined) && !Number.isFinite(notAfterMs)) {
     bad(`idempotency.notAfterMs must be a cluster time in milliseconds (got ${inspect(notAfterMs)})`)
-  if (!Array.isArray(fingerprint))
+  }
+  if (!Array.isArray(fingerprint)) {
     bad(`idempotency.fingerprint must be an array (got ${inspect(fingerprint)})`)
-  if (typeof retryOn !== 'string')
+  }
+  if (typeof retryOn !== 'string') {
     bad(`idempotency.retryOn must be the code of a rejection (got ${inspect(retryOn)})`)
-  if (typeof isOperator !== 'boolean')
+  }
+  if (typeof isOperator !== 'boolean') {
     bad(`idempotency.isOperator must be a boolean (got ${inspect(isOperator)})`)
+  }
   const problem = unknownName(Object.keys(idempotency), idempotencyNames, 'option idempotency.')
   if (problem !== null) bad(`Options of a call: ${problem}`)
 }
 
 export function throwIfAborted({ signal }: CallOptions): void {
-  if (signal?.aborted === true)
+  if (signal?.aborted === true) {
     throw new QuorateError('Aborted', 'The signal had already fired when the call was made', {
       cause: signal.reason,
       outcome: 'unapplied',
     })
+  }
 }
 
 /** Functions to call when a signal fires. */

@@ -39,8 +39,9 @@ export class Reads {
       checkCallOptions(call)
       throwIfAborted(call)
       const { openCommandsMax: readsMax } = this.#options.limits()
-      if (this.#open.size + this.#abandoned.size >= readsMax)
+      if (this.#open.size + this.#abandoned.size >= readsMax) {
         throw new QuorateError('Overloaded', `${readsMax} reads are open. Try again when some have completed`)
+      }
       const read = ++this.#last
       const disarm = onGiveUp(this.#options.clock, call, (reason, cause) => {
         this.#abandon(read, givenUp(reason, cause, 'before the read completed'))

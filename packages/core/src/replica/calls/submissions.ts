@@ -158,15 +158,16 @@ export class Submissions {
       const costMs = costsMs[place]
       if (costMs !== undefined) submission?.onApplied?.(costMs)
       if (outcome.type === 'result') submission?.resolve(outcome.result)
-      else if (outcome.type === 'rejected')
+      else if (outcome.type === 'rejected') {
         submission?.reject(
           rejectionError(outcome.rejection) ?? withCommandName(outcome.rejection, submission.name),
         )
-      else if (outcome.type === 'failed') submission?.reject(commandFailed(outcome.failure))
-      else if (outcome.type === 'other-version')
+      } else if (outcome.type === 'failed') submission?.reject(commandFailed(outcome.failure))
+      else if (outcome.type === 'other-version') {
         submission?.reject(submission.rejection?.(this.#options.version()))
-      else if (submission !== undefined)
+      } else if (submission !== undefined) {
         throw new Error(`The open command ${outcome.number} is ${outcome.type}`)
+      }
     }
   }
 
@@ -179,8 +180,9 @@ export class Submissions {
    * engine does not know them.
    */
   resubmit(): void {
-    for (const { request, command } of this.#byRequest.values())
+    for (const { request, command } of this.#byRequest.values()) {
       this.#options.input({ type: 'submit', request, command })
+    }
     for (const number of [...this.#byNumber.keys()]) this.#take(number)?.reject(lostByDivergence())
   }
 
@@ -216,8 +218,9 @@ export class Submissions {
     { name, given, variants }: Omit<ParsedCommand, 'rejection'>,
     { idempotency, caller }: SubmitOptions,
   ): Uint8Array {
-    if (idempotency === undefined)
+    if (idempotency === undefined) {
       return this.#checkSize(name, encodeVariants(...withCaller(name, variants, caller)))
+    }
     const {
       client,
       key,

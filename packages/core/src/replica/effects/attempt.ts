@@ -100,11 +100,12 @@ export class Attempt {
     })
     this.#lease.signal.addEventListener('abort', () => this.#awaitHandler({ status: 'lost' }))
     const { timeoutMs } = rules
-    if (timeoutMs !== null)
+    if (timeoutMs !== null) {
       this.#cancelTimer = clock.setTimer(timeoutMs, () => {
         const reason = new QuorateError('DeadlineExceeded', `The effect took longer than ${timeoutMs} ms`)
         this.abort({ status: 'timed-out' }, reason)
       })
+    }
     // Runs the handler later, because the replica may still be applying an entry.
     queueMicrotask(() => void this.#run())
   }

@@ -52,20 +52,24 @@ export function workOf(
   { name: machine, effects }: Machine,
   prefix: string,
 ): ReadonlyMap<string, Registration> {
-  if (typeof handlers !== 'object' || handlers === null)
+  if (typeof handlers !== 'object' || handlers === null) {
     fail(`pass an object with a function for each effect (got ${inspect(handlers)})`)
-  if (typeof options !== 'object' || options === null)
+  }
+  if (typeof options !== 'object' || options === null) {
     fail(`options must be an object (got ${inspect(options)})`)
+  }
   const { concurrency = 1 } = options
   const named = Object.entries(handlers)
   failOnProblem('replica.perform: ', unknownName(Object.keys(options), optionNames, 'option '))
   const effect = `effect in machine '${machine}' named `
   failOnProblem('replica.perform: ', unknownName(Object.keys(handlers), [...effects.keys()], effect))
-  if (!Number.isSafeInteger(concurrency) || concurrency < 1 || concurrency > concurrencyMax)
+  if (!Number.isSafeInteger(concurrency) || concurrency < 1 || concurrency > concurrencyMax) {
     fail(`concurrency must be an integer from 1 to ${concurrencyMax} (got ${inspect(concurrency)})`)
+  }
   const work = named.map(([name, handler]): [string, Registration] => {
-    if (typeof handler !== 'function')
+    if (typeof handler !== 'function') {
       fail(`the handler of '${name}' must be a function (got ${inspect(handler)})`)
+    }
     return [
       prefix + name,
       { handler: handler as EffectHandler, rules: effects.get(name) as EffectRules, concurrency },

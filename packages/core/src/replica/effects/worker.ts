@@ -86,9 +86,11 @@ export class EffectWorker {
 
   /** Offers to perform these effects, until the returned function is called. */
   add(work: ReadonlyMap<string, Registration>): () => Promise<void> {
-    for (const name of work.keys())
-      if (this.#work.has(name))
+    for (const name of work.keys()) {
+      if (this.#work.has(name)) {
         badOption(`This replica performs '${name}' already. First call the function returned by perform()`)
+      }
+    }
     for (const [name, each] of work) this.#work.set(name, each)
     this.#reconcile()
     let removed: Promise<void> | null = null
@@ -206,9 +208,9 @@ export class EffectWorker {
       const effect = byToken.get(token)
       if (effect === undefined) attempt?.abort({ status: 'lost' }, leaseEnded())
       else if (effect.isStopped) attempt?.abort({ status: 'stopped' }, aborted('The effect was stopped'))
-      else if (!this.#work.has(effect.name))
+      else if (!this.#work.has(effect.name)) {
         attempt?.abort({ status: 'lost' }, aborted('This replica no longer performs the effect'))
-      else if (this.#mustMove(effect)) attempt?.abort({ status: 'lost' }, aborted('This node is draining'))
+      } else if (this.#mustMove(effect)) attempt?.abort({ status: 'lost' }, aborted('This node is draining'))
     }
   }
 
@@ -232,8 +234,9 @@ export class EffectWorker {
           })
     const outcome = attempt?.outcome ?? Promise.resolve<EffectOutcome>({ status: 'lost' })
     const over = outcome.then((outcome) => {
-      if (outcome.status === 'failed' && !isReserved(effect.name))
+      if (outcome.status === 'failed' && !isReserved(effect.name)) {
         this.#options.failed(effect, outcome.error, attempt?.thrown)
+      }
       // Leadership never ends, and needs its pause after every failure.
       const isLast = attempt?.isLast === true && !isReserved(effect.name)
       return this.#report(effect, outcome, work && isLast ? { ...work.rules, attempts: 0 } : work?.rules)
@@ -255,7 +258,7 @@ export class EffectWorker {
   async #report(effect: Effect, first: EffectOutcome, rules: EffectRules | undefined): Promise<void> {
     const { key, token } = effect
     let outcome = first
-    while (!this.#ended && this.#isAssigned(effect))
+    while (!this.#ended && this.#isAssigned(effect)) {
       try {
         await this.#options.submit('$settle', {
           key,
@@ -272,6 +275,7 @@ export class EffectWorker {
           if (first.status === 'done') this.#options.failed(effect, outcome.error, error)
         } else await this.#pause()
       }
+    }
     this.#assignments.delete(token)
   }
 

@@ -124,7 +124,7 @@ const bursts: Record<string, (replica: Costly) => Promise<unknown>> = {
   'ended effects': (replica) => replica.submit.stopEffects(25),
 }
 
-for (const [name, start] of Object.entries(bursts))
+for (const [name, start] of Object.entries(bursts)) {
   test(`the event loop turns, and readers see whole entries, during a burst of ${name}`, async () => {
     const network = new MemoryNetwork({ nodes: [1, 2] })
     const disk = new MemoryDisk()
@@ -147,6 +147,7 @@ for (const [name, start] of Object.entries(bursts))
     await using restarted = await responsive(() => open({ storage: disk.open() }))
     assert.is(restarted.state.done, count)
   })
+}
 
 test("… which fails with the seeded fault 'no-pauses'", async () => {
   await using replica = await open(

@@ -13,7 +13,7 @@ for (const [snapshotMib, logMib] of [
   [0, 2],
   [8, 2],
   [20, 5],
-] as const)
+] as const) {
   test(`after a snapshot of ${snapshotMib} MiB, the next one is due once the log exceeds ${logMib} MiB`, () => {
     const compaction = new Compaction(1, snapshotMib * mebibyte, 1, 0)
     const isDue = () => compaction.isDue(defaultReplicaLimits, defaultReplicaTimeouts, 0, 1)
@@ -22,5 +22,6 @@ for (const [snapshotMib, logMib] of [
     compaction.applied(1, 1)
     assert.ok(isDue())
   })
+}
 
 test.run()

@@ -65,8 +65,9 @@ async function open(network: MemoryNetwork, nodeid: number, voters = [1, 2, 3]):
     timeouts: { noQuorumMs: 120_000, collectionMs: 10 },
   })
   const published: string[] = []
-  for (const name of ['diverged', 'quorum', 'current', 'stopped'] as const)
+  for (const name of ['diverged', 'quorum', 'current', 'stopped'] as const) {
     replica.on(name, () => published.push(name))
+  }
   return { replica, outside, disk, published }
 }
 

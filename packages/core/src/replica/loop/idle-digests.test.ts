@@ -23,8 +23,9 @@ async function writeOnce(open = openReplica): Promise<void> {
   const network = new MemoryNetwork({ nodes: voters })
   const clock = new IdleClock()
   const pass = async (ms: number): Promise<void> => {
-    for (const endMs = clock.monotonicMs() + ms; clock.monotonicMs() < endMs; clock.advance())
+    for (const endMs = clock.monotonicMs() + ms; clock.monotonicMs() < endMs; clock.advance()) {
       for (let turns = 0; turns < 100; turns++) await turn()
+    }
   }
   const start = (nodeid: number, sign: number) =>
     open({ machine: account(sign), group: 'account', transport: network.node(nodeid), voters, clock })

@@ -64,8 +64,9 @@ class Stage {
       this.network.drain()
       await turn()
       if (isDone || this.network.step()) continue
-      if (this.#clock.monotonicMs() > endMs)
+      if (this.#clock.monotonicMs() > endMs) {
         throw new Error('The group has confirmed nothing for ten minutes')
+      }
       this.#clock.advance()
     }
     return work
@@ -134,7 +135,7 @@ async function play(seed: number, nodeid: number, speaksForItself: boolean): Pro
   await stage.close()
 }
 
-for (const nodeid of [1, 4])
+for (const nodeid of [1, 4]) {
   for (const speaksForItself of [false, true]) {
     const who = speaksForItself ? 'in its own name' : 'in the name of replicas'
     test(`the group confirms commands although a process on node ${nodeid} sends false messages ${who}`, async () => {
@@ -147,6 +148,7 @@ for (const nodeid of [1, 4])
       }
     })
   }
+}
 
 /** Replaces the commands in a replica's messages by three bytes. */
 function withoutCommands(transport: Transport): Transport {
@@ -216,8 +218,9 @@ test('the outbox keeps only the latest PREPARE, PROMISE, REFUSE, ACK, PROBE, SEE
   const { outbox, taken, makeRoom } = makeOutbox(0)
   outbox.send('propose', Uint8Array.of(1))
   for (let i = 0; i < 10_000; i++) {
-    for (const type of ['prepare', 'promise', 'refuse', 'ack', 'probe', 'seen', 'fetch'] as const)
+    for (const type of ['prepare', 'promise', 'refuse', 'ack', 'probe', 'seen', 'fetch'] as const) {
       outbox.send(type, Uint8Array.of(i % 256))
+    }
   }
   makeRoom(9)
   const last = 9999 % 256
@@ -226,8 +229,9 @@ test('the outbox keeps only the latest PREPARE, PROMISE, REFUSE, ACK, PROBE, SEE
 
 test('the outbox keeps every PROPOSE and CHUNK', () => {
   const { outbox, taken, makeRoom } = makeOutbox(0)
-  for (const type of ['propose', 'propose', 'snapshot', 'snapshot', 'entries', 'entries'] as const)
+  for (const type of ['propose', 'propose', 'snapshot', 'snapshot', 'entries', 'entries'] as const) {
     outbox.send(type, Uint8Array.of(taken.length))
+  }
   makeRoom(9)
   assert.is(taken.length, 6)
 })

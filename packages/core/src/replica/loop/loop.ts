@@ -313,8 +313,9 @@ export class Loop {
   }
 
   #view({ members, left, ring, nodeids, quorate }: View): void {
-    if (this.#migrationFailure !== null)
+    if (this.#migrationFailure !== null) {
       this.#listener.machineFailed(this.replicated.index, this.#migrationFailure)
+    }
     this.#migrationFailure = null
     this.input({ type: 'view', members, left, ring, nodeids })
     if (quorate !== null) this.input({ type: 'quorum', ring, quorate })
@@ -367,8 +368,9 @@ export class Loop {
       this.commitMs = nowMs - this.#measured.sinceMs
       this.#measured = null
     }
-    if (active && log.last > Math.max(index, this.#lastSeen))
+    if (active && log.last > Math.max(index, this.#lastSeen)) {
       this.#measured ??= { index: log.last, sinceMs: nowMs }
+    }
     this.#lastSeen = log.last
   }
 
@@ -594,8 +596,9 @@ export class Loop {
    */
   #compareIfIdle(): void {
     const { index } = this.replicated
-    if (index === this.#earlierIndex && !this.isPaused && owesDigest(this.engine.state, index))
+    if (index === this.#earlierIndex && !this.isPaused && owesDigest(this.engine.state, index)) {
       this.input({ type: 'digest', index, digest: this.replicated.digest() })
+    }
     this.#earlierIndex = index
   }
 

@@ -329,8 +329,9 @@ test('encoding a capture yields to the event loop after each chunk', () =>
     const chunks: number[] = []
     for await (const { length } of (
       (await replica.admin.capture()).snapshot as NonNullable<Stored['snapshot']>
-    ).chunks)
+    ).chunks) {
       chunks.push(length)
+    }
     clearImmediate(next)
     assert.ok(chunks.length > 3 && Math.max(...chunks) <= 64, `${chunks}`)
     assert.ok(turns >= chunks.length - 1, `${turns} turns for ${chunks.length} chunks`)
@@ -349,7 +350,7 @@ test('chunks are copied into shared buffers', () => {
 for (const [what, end] of [
   ['is replaced', () => undefined],
   ['was released', (memory: ChunkBuffers) => memory.release()],
-] as const)
+] as const) {
   test(`the buffers of a snapshot that ${what} are used again, if they are large enough`, () => {
     const memory = new ChunkBuffers()
     const before = [memory.keep(chunk(1, 2, 3)), memory.keep(chunk(4))]
@@ -360,5 +361,6 @@ for (const [what, end] of [
     is(after[0]?.buffer, before[0]?.buffer)
     is(after[1]?.buffer === before[1]?.buffer, false)
   })
+}
 
 test.run()

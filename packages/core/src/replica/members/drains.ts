@@ -89,10 +89,12 @@ export class Drains {
     const { self, finished } = this.#options
     const { nodeid = self().nodeid, until = 'resume', wait = true, ...call } = options
     checkChoice('replica.admin.drain: until', until, ['resume', 'restart'])
-    if (typeof wait !== 'boolean')
+    if (typeof wait !== 'boolean') {
       badOption(`replica.admin.drain: wait must be true or false (got ${inspect(wait)})`)
-    if (until === 'restart' && nodeid !== self().nodeid)
+    }
+    if (until === 'restart' && nodeid !== self().nodeid) {
       badOption(`replica.admin.drain: only node ${inspect(nodeid)} itself can drain until its restart`)
+    }
     this.#checkCall('replica.admin.drain', nodeid, call)
     if (until === 'restart') {
       this.isStopping = true
@@ -133,8 +135,9 @@ export class Drains {
     if (this.#ended !== null) throw copyOf(this.#ended, 'unapplied')
     const { effects, voters, self } = this.#options
     const known = [...new Set([...voters(), ...effects().nodes.nodeids, self().nodeid])].sort((a, b) => a - b)
-    if (!known.includes(nodeid))
+    if (!known.includes(nodeid)) {
       badOption(`${method}: nodeid must be one of the nodes ${known.join(', ')} (got ${inspect(nodeid)})`)
+    }
     throwIfAborted(call)
   }
 

@@ -49,8 +49,9 @@ export class Reporter {
       report.failureDetectionMs === last.failureDetectionMs &&
       report.isStopping === last.isStopping &&
       report.stateBytesMax === last.stateBytesMax
-    )
+    ) {
       return
+    }
     this.#cancelPause()
     this.#inFlight = report
     const onResponse = (): void => {

@@ -361,7 +361,7 @@ function machineWith(
   return defineMachine({ ...older.definition, version, previous })
 }
 
-for (const hasDisk of [false, true])
+for (const hasDisk of [false, true]) {
   test(`later programs need not support the group's first version, ${hasDisk ? 'with' : 'without'} disks`, async () => {
     const network = new MemoryNetwork({ nodes })
     const disks = nodes.map(() => new MemoryDisk())
@@ -381,7 +381,7 @@ for (const hasDisk of [false, true])
     for (const [lowest, highest] of [
       [1, 2],
       [2, 3],
-    ] as const)
+    ] as const) {
       for (const [place, nodeid] of nodes.entries()) {
         await replicas[place]?.close()
         const replica = await open(nodeid, lowest, highest)
@@ -389,11 +389,13 @@ for (const hasDisk of [false, true])
         await replica.ready()
         await replica.submit.add(1)
       }
+    }
     const [again] = replicas as [(typeof replicas)[0]]
     await waitUntil(() => again.status.versions.machine === 3, 'all run version 3')
     assert.is(await again.read(({ value }) => value), 7)
     await Promise.all(replicas.map((replica) => replica.close()))
   })
+}
 
 test('a group keeps its version while the state cannot be migrated, and a warning gives the reason', async () => {
   const strict = defineMachine({

@@ -81,12 +81,13 @@ test(
       [{ add: [5] }, 'Rejected', /node 5 is not a member/],
       [{ add: [2], remove: [2] }, 'BadOption', /both added and removed/],
       [{ add: [0] }, 'BadOption', /invalid node id 0/],
-    ] as const)
+    ] as const) {
       for (const dryRun of [true, false]) {
         const error = await first.admin.changeVoters({ ...change, dryRun }).catch((error) => error)
         assert.is(error.code, code)
         assert.match(error.message, reason)
       }
+    }
     const plan = await first.admin.changeVoters({ remove: [3], dryRun: true })
     assert.equal(
       [plan.to, votersAt(first)],
@@ -208,11 +209,12 @@ test(
   onCluster(async (cluster) => {
     const [first] = await openWith(cluster, [1, 2, 3])
     await waitUntil(() => first.status.upToDate.length === 3, 'all have acked')
-    for (const order of [{ voters: [1] }, { missing: [3], voters: [1, 2] }])
+    for (const order of [{ voters: [1] }, { missing: [3], voters: [1, 2] }]) {
       assert.throws(
         () => first.admin.force(order),
         ({ code }: { code: string }) => code === 'Rejected',
       )
+    }
     // A majority that hangs is still in the view.
     first.admin.force({ missing: [2, 3], voters: [1] })
     await waitUntil(() => votersAt(first).length === 1, 'the order is carried out')

@@ -143,8 +143,9 @@ export class VoterChanges {
   }
 
   #describeWait(outcome: Outcome): string {
-    if (outcome === 'unknown')
+    if (outcome === 'unknown') {
       return 'before the change of the voters was done. The group may still complete it: see status.voters'
+    }
     const { change, installed } = this.#options.state()
     const waitingFor = change && installed ? laggards(change, [...installed.upToDate]) : []
     const until = waitingFor.length > 0 ? `${nodes(waitingFor)} had caught up` : 'the change could start'
@@ -158,8 +159,9 @@ export class VoterChanges {
     const to = unite(from, add).filter((nodeid) => !remove.includes(nodeid))
     if (sameNodes(from, to)) return { from, to, waitingFor: [] }
     const problem = changeProblem(state, { from, to })
-    if (problem !== null)
+    if (problem !== null) {
       throw new QuorateError('Rejected', `The voters cannot change: ${problem}`, { outcome })
+    }
     this.#options.checkBounds(to)
     return { from, to, waitingFor: laggards({ from, to }, [...(state.installed?.upToDate ?? [])]) }
   }
@@ -169,16 +171,19 @@ function checkWish({ add, remove }: Wish, dryRun: boolean): void {
   failOnProblem('replica.admin.changeVoters: add ', nodeidsProblem(add))
   failOnProblem('replica.admin.changeVoters: remove ', nodeidsProblem(remove))
   const both = add.find((nodeid) => remove.includes(nodeid))
-  if (both !== undefined)
+  if (both !== undefined) {
     badOption(`replica.admin.changeVoters: node ${both} cannot be both added and removed`)
-  if (typeof dryRun !== 'boolean')
+  }
+  if (typeof dryRun !== 'boolean') {
     badOption(`replica.admin.changeVoters: dryRun must be true or false (got ${inspect(dryRun)})`)
+  }
 }
 
 /** Returns why a change cannot succeed even after all members have caught up; `null` if it can (R5.39). */
 function changeProblem({ voters, view, epoch }: State, { from, to }: VoterChange): string | null {
-  if (voters.policy === 'votequorum')
+  if (voters.policy === 'votequorum') {
     return "a group with the policy 'votequorum' keeps its voters, unless it is forced (docs/operations/pacemaker.md)"
+  }
   if (to.length === 0) return 'no voter would be left. Add another node in the same change'
   const members = view?.members ?? []
   const learners = epoch.participants.filter(({ role }) => role === 'learner')
@@ -186,10 +191,11 @@ function changeProblem({ voters, view, epoch }: State, { from, to }: VoterChange
   const present = able.map(({ nodeid }) => nodeid)
   const missing = to.filter((nodeid) => !present.includes(nodeid))
   const added = missing.find((nodeid) => !from.includes(nodeid))
-  if (added !== undefined)
+  if (added !== undefined) {
     return members.some(({ nodeid }) => nodeid === added)
       ? `node ${added} runs only a learner, which never votes. Open a replica there without role: 'learner'`
       : `node ${added} is not a member of the group. Start the service there, or restore the network to it`
+  }
   if (isMajority(to, present)) return null
   return (
     `the group would lose its majority. The new voters (${to.join(', ')}) need ${majorityOf(to)} votes, and have ` +

@@ -35,11 +35,12 @@ export function changeBounds(
   const limits = completeNumbers('limits', current.limits, changes.limits, defaults.limits)
   const timeouts = completeNumbers('timeouts', current.timeouts, changes.timeouts, defaults.timeouts)
   const { collectionMsMax } = timeouts
-  if (collectionMsMax < collectionMsMaxLeast)
+  if (collectionMsMax < collectionMsMaxLeast) {
     badOption(
       `timeouts.collectionMsMax must be at least ${collectionMsMaxLeast} (got ${collectionMsMax}). Rounds would otherwise ` +
         'start over before they can finish, and the group would commit nothing',
     )
+  }
   checkLimits(limits, machine, voters.length)
   return { limits, timeouts }
 }
@@ -55,13 +56,15 @@ export function completeNumbers<T extends { readonly [Name in keyof T]: number }
   given: Changes<NoInfer<T>> = {},
   defaults: T = current,
 ): T {
-  if (typeof given !== 'object' || given === null)
+  if (typeof given !== 'object' || given === null) {
     badOption(`${what} must be an object (got ${inspect(given)})`)
+  }
   failOnProblem('', unknownName(Object.keys(given), Object.keys(current), `${what}.`))
   const complete = { ...current }
   for (const [name, value = defaults[name as keyof T]] of Object.entries(given)) {
-    if (!Number.isSafeInteger(value) || (value as number) < 1)
+    if (!Number.isSafeInteger(value) || (value as number) < 1) {
       badOption(`${what}.${name} must be a positive integer (got ${inspect(value)})`)
+    }
     complete[name as keyof T] = value as T[keyof T]
   }
   return Object.freeze(complete)
@@ -81,18 +84,20 @@ const limitPairs = [
 
 function checkLimits(limits: ReplicaLimits, machine: Machine, voters: number): void {
   const { openCommandsMax } = machine.limits
-  if (limits.openCommandsMax > openCommandsMax)
+  if (limits.openCommandsMax > openCommandsMax) {
     badOption(
       `limits.openCommandsMax is ${limits.openCommandsMax}, but the machine allows only ${openCommandsMax} open commands of ` +
         "one replica. Lower it, or raise openCommandsMax in the machine's limits",
     )
+  }
   for (const [ofOne, name, reason] of limitPairs) {
     const least = limits[ofOne] * voters
-    if (limits[name] < least)
+    if (limits[name] < least) {
       badOption(
         `limits.${name} must be at least ${least} (got ${limits[name]}). The minimum is limits.${ofOne} times the number ` +
           `of voters. With less, ${reason}`,
       )
+    }
   }
 }
 
@@ -122,13 +127,15 @@ export function tuneBounds(
   current: ReplicaBounds,
   opened: ReplicaBounds,
 ): ReplicaBounds {
-  if (typeof changes !== 'object' || changes === null)
+  if (typeof changes !== 'object' || changes === null) {
     badOption(`replica.admin.tune needs an object with limits or timeouts (got ${inspect(changes)})`)
+  }
   failOnProblem('replica.admin.tune: ', unknownName(Object.keys(changes), tunableNames, 'option '))
   const tuned = changeBounds(changes, machine, voters, current, opened)
   const fixed = fixedLimits.find((name) => tuned.limits[name] !== current.limits[name])
-  if (fixed !== undefined)
+  if (fixed !== undefined) {
     badOption(`limits.${fixed} cannot change while a replica runs. Give it to openReplica`)
+  }
   return tuned
 }
 

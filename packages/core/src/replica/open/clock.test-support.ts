@@ -56,8 +56,9 @@ export class TurnClock extends SteppedClock {
     while (this.timers.size > 0) {
       await turn()
       this.nowMs += turnMs
-      for (const timer of [...this.timers])
+      for (const timer of [...this.timers]) {
         if (timer.atMs <= this.nowMs && this.timers.delete(timer)) timer.fire()
+      }
     }
     this.#isRunning = false
   }

@@ -63,10 +63,11 @@ const takenStorages = new WeakSet<object>()
 
 function takeStorage(storage: Storage | undefined): void {
   if (typeof storage !== 'object' || storage === null) return
-  if (takenStorages.has(storage))
+  if (takenStorages.has(storage)) {
     fail(
       'this storage was already given to a replica, which uses it or has closed it. Open a new storage for each call of openReplica',
     )
+  }
   takenStorages.add(storage)
 }
 
@@ -99,10 +100,11 @@ async function join<M extends Machine>(options: BeforeJoin, nodeid: number): Pro
     const joining = transport.join(group, listener, listener)
     channel = await openUnlessAborted(signal, 'while the group was joined', joining)
     const { self } = channel
-    if (self.nodeid !== nodeid)
+    if (self.nodeid !== nodeid) {
       throw new Error(
         `This node's id changed from ${nodeid} to ${self.nodeid} during the join. Open the replica again`,
       )
+    }
     runtime = new ReplicaRuntime({ ...options, channel, failureDetection })
     runtime.start(self)
     if (runtime.ended !== null) throw startError(runtime.ended)

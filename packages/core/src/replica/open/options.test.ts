@@ -288,7 +288,7 @@ test('after the node list was edited, a replica keeps its voters and warns once.
   assert.match(await rejection(other), /has the policy majority, but this .* the policy votequorum/)
 })
 
-for (const voters of [undefined, [1, 2]])
+for (const voters of [undefined, [1, 2]]) {
   test(`until a group begins, ${voters ? 'the option `voters`' : 'the node list'} may change`, async () => {
     const network = new MemoryNetwork({ nodes: [1] })
     const disk = new MemoryDisk()
@@ -301,6 +301,7 @@ for (const voters of [undefined, [1, 2]])
     assert.equal([alone.status.voters.nodeids, warnings], [[1], []])
     await alone.close()
   })
+}
 
 test('a voter continues to vote after it was removed from the node list', async () => {
   const network = new MemoryNetwork({ nodes: [1] })

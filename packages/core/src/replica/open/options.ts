@@ -165,8 +165,9 @@ export function fail(message: string): never {
 }
 
 export function checkOptions(options: ReplicaOptions): void {
-  if (typeof options !== 'object' || options === null)
+  if (typeof options !== 'object' || options === null) {
     fail(`pass an object with at least machine, group and transport (got ${inspect(options)})`)
+  }
   checkSignalOption(options)
   failOnProblem('openReplica: ', unknownName(Object.keys(options), optionNames, 'option '))
   checkPorts(options)
@@ -177,16 +178,18 @@ export function checkOptions(options: ReplicaOptions): void {
   checkChoice('openReplica: guard', guard, [true, false])
   for (const name of ['votersMax', 'acceptHistory'] as const) {
     const { [name]: value = 1 } = options
-    if (!Number.isSafeInteger(value) || value < 1)
+    if (!Number.isSafeInteger(value) || value < 1) {
       fail(`${name} must be a whole number of at least 1 (got ${inspect(value)})`)
+    }
   }
 }
 
 function voterSet(voters: readonly number[], { policy = 'majority', storage }: ReplicaOptions): VoterSet {
   const problem = nodeListProblem(voters)
   if (problem !== null) fail(`voters ${problem}; give every node the same list`)
-  if (policy === 'votequorum' && (storage ?? null) === null)
+  if (policy === 'votequorum' && (storage ?? null) === null) {
     fail("policy 'votequorum' needs storage. Otherwise, a node loses its log when it is fenced")
+  }
   return { nodeids: [...voters].sort((a, b) => a - b), policy }
 }
 
@@ -257,8 +260,9 @@ export interface ForceOrder {
 const orderNames = namesOf<ForceOrder>({ missing: true, logOf: true, voters: true })
 
 export function completeForce(order: ForceOrder, { policy }: VoterSet): Force {
-  if (typeof order !== 'object' || order === null)
+  if (typeof order !== 'object' || order === null) {
     badOption(`replica.admin.force needs an order, such as { missing: [3] } or {} (got ${inspect(order)})`)
+  }
   failOnProblem('replica.admin.force: ', unknownName(Object.keys(order), orderNames, 'option '))
   const { missing = [], logOf, voters } = order
   failOnProblem('replica.admin.force: missing ', nodeidsProblem(missing))

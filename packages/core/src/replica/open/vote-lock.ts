@@ -61,18 +61,20 @@ const attemptsPerCheck = 25
 export function makeSystemVoteLock(listenerOf?: (name: string) => SocketListener | null): VoteLock {
   return {
     async take(vote, { signal, waiting }) {
-      if (process.platform !== 'linux')
+      if (process.platform !== 'linux') {
         badOption(
           `The vote of a node is guarded by an abstract socket, which ${process.platform} does not support. Give the transport ` +
             "its own voteLock, or open the replica with role: 'learner'",
         )
+      }
       const socket = socketName(vote)
       for (let attempts = 0; ; attempts++) {
         signal?.throwIfAborted()
         const held = await listen(fill(socket))
         if (held !== null) return held
-        if (listenerOf !== undefined && attempts % attemptsPerCheck === 0)
+        if (listenerOf !== undefined && attempts % attemptsPerCheck === 0) {
           checkListener(vote, socket, listenerOf)
+        }
         if (attempts === 0) waiting(`the abstract socket @${socket}`)
         // If the signal fires, the next attempt throws its reason.
         await sleep(attemptsEveryMs, undefined, { signal }).catch(() => {})

@@ -33,11 +33,12 @@ const areMissing = (nodeids: readonly number[]): string =>
 const them = (nodeids: readonly number[]): string => (nodeids.length === 1 ? 'it' : 'them')
 
 function describeUnable({ needed: { machine, protocol }, nodeids, names }: Unable): string {
-  if (names === undefined)
+  if (names === undefined) {
     return (
       `${nodes(nodeids)} cannot run machine version ${machine} with protocol version ${protocol}: ` +
       'start a build there that supports these versions'
     )
+  }
   return (
     `the definition of machine version ${machine} on ${nodes(nodeids)} ${describeNames(names)}: ` +
     `restore ${newVersionAdvice(machine)}`
@@ -53,8 +54,9 @@ function describeStrangers({ nodeids, data, policy }: Extract<Obstacle, { reason
   const have = `${nodes(nodeids)} ${nodeids.length === 1 ? 'has' : 'have'}`
   if (data === 'both') return `${have} the data of another group of the same name: ${chooseGroup}`
   const cause = `${have} ${policy === undefined ? 'a different list of voters' : `another policy (${policy})`}`
-  if (data === 'none')
+  if (data === 'none') {
     return `${cause}: restart all nodes with the same voters and policy. A group keeps the policy with which it starts`
+  }
   const [keeper, newcomer] = data === 'here' ? ['this node', nodes(nodeids)] : [nodes(nodeids), 'this node']
   const advice = `${cause}: keep the data of ${keeper}, and restart ${newcomer} with`
   if (policy === undefined) return `${advice} a list that contains the group's voters`

@@ -64,8 +64,9 @@ test(
   onCluster(async (cluster) => {
     const [replica] = (await cluster.openAll()) as Three
     const published: unknown[] = []
-    for (const name of [...names, 'view', 'tuned'] as const)
+    for (const name of [...names, 'view', 'tuned'] as const) {
       replica.on(name, (event) => published.push(event))
+    }
     replica.admin.tune({ limits: { batchCommandsMax: 7 } })
     cluster.network.partition([[1], [2, 3]])
     await replica.once('no-quorum')
@@ -173,8 +174,9 @@ test(
     await Promise.all([waiting.return?.(), unread.return?.()])
     assert.equal(await next, { done: true, value: undefined })
     await replica.submit.register('a')
-    for (const stream of [waiting, unread])
+    for (const stream of [waiting, unread]) {
       assert.equal(await stream.next(), { done: true, value: undefined })
+    }
     for (const stream of [replica.events(), replica.events()]) {
       const two = [stream.next(), stream.next()]
       for (const name of ['x', 'y']) await replica.submit.register(`${name}${replica.state.names.length}`)

@@ -177,10 +177,11 @@ export class ReplicaEvents {
     channel(`quorate:${name}`).publish({ ...this.#source, ...event })
     if (name === 'warning' && !this.hasListeners(name)) this.#warnProcess(event as Warning)
     const listeners = this.#listenersTo(name)
-    for (const listener of listeners)
+    for (const listener of listeners) {
       queueMicrotask(() => {
         if (listeners.has(listener)) listener(event as never)
       })
+    }
   }
 
   #warnProcess(warning: Warning): void {
@@ -403,10 +404,11 @@ export class StateSubscriptions {
       },
       (table, before) => {
         // Only the first table of a subscription that started without a state comes as both arguments.
-        for (const change of table.changesSince(table === before ? noTable : before))
+        for (const change of table.changesSince(table === before ? noTable : before)) {
           queueMicrotask(() => {
             if (!ended) listener(change)
           })
+        }
       },
       Object.is,
     )

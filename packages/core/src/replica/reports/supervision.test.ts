@@ -252,10 +252,11 @@ const queues: readonly [what: string, beyond: number[], slow: boolean[]][] = [
   ],
 ]
 
-for (const [what, beyond, slow] of queues)
+for (const [what, beyond, slow] of queues) {
   test(what, async () => {
     assert.equal(await new WatchedNode().check(...beyond), slow)
   })
+}
 
 test('each process is judged separately, and forgotten when it has ended', async () => {
   const node = new WatchedNode()
@@ -275,8 +276,9 @@ test('the warning names the process and its queue, and says what to do', async (
   const [{ notice, text, ...rest }] = node.warnings as [SlowConsumer]
   assert.is(notice, 'slow-consumer')
   assert.equal(rest, consumer(1234))
-  for (const part of ['Process 7 (service)', '1234 unread messages', 'Kill this process', 'WatchdogSec='])
+  for (const part of ['Process 7 (service)', '1234 unread messages', 'Kill this process', 'WatchdogSec=']) {
     assert.ok(text.includes(part), text)
+  }
 })
 
 /** Records a divergence at each of these times. Returns for each of them whether the replica may start over. */

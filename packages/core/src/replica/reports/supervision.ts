@@ -75,11 +75,11 @@ export class DiskWatch {
   readonly #check = (): void => {
     this.#cancel = null
     const forMs = this.#clock.monotonicMs() - this.#sinceMs
-    if (this.#inFlight === 0)
+    if (this.#inFlight === 0) {
       this.#storage?.write({}, (error) => {
         if (error !== undefined) this.#fail(error)
       })
-    else if (forMs < silentMs) this.#checkAfter(silentMs - forMs)
+    } else if (forMs < silentMs) this.#checkAfter(silentMs - forMs)
     else this.#foundSilent(forMs)
   }
 
@@ -175,8 +175,9 @@ export class ConsumerWatch {
     const before = this.#judgements
     const beyond = consumers.filter(({ queued }) => queued > queuedMax)
     this.#judgements = new Map(beyond.map((each) => [each.pid, judge(each, before.get(each.pid))]))
-    for (const consumer of this.slowConsumers)
+    for (const consumer of this.slowConsumers) {
       if (before.get(consumer.pid)?.isSlow !== true) this.#warn(slowConsumer(consumer))
+    }
   }
 
   /** Reports the first error, and only on a diagnostics channel, because the replica itself is not affected. */

@@ -30,8 +30,9 @@ export async function carryOver(
   report: (reset: ResetSetting) => void,
 ): Promise<Uint8Array> {
   const { replicated, changedAt } = await replayAll(machine, stored)
-  if (changedAt !== null)
+  if (changedAt !== null) {
     throw new QuorateError('MachineChanged', `entry ${changedAt} of the log now leads to another state`)
+  }
   const decoder = new ChunkDecoder()
   decoder.add(replicated.snapshot())
   const { group, application } = restoreGroupState(machine, decoder.finish())
@@ -60,11 +61,13 @@ function addFields(
 ): unknown {
   if (!hasFields(saved) || !hasFields(initial)) return saved
   const state = { ...initial, ...saved }
-  if (machine.settings !== null)
+  if (machine.settings !== null) {
     state['settings'] = Object.fromEntries(
       Object.entries(state['settings'] ?? {}).filter(([name]) => isSet(name)),
     )
-  for (const [name, part] of Object.entries(partsOf(machine)))
+  }
+  for (const [name, part] of Object.entries(partsOf(machine))) {
     state[name] = addFields(state[name], initial[name], part, (setting) => isSet(`${name}.${setting}`))
+  }
   return state
 }

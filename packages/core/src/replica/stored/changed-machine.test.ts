@@ -222,7 +222,7 @@ const changes: readonly (readonly [Machine, string])[] = [
   ],
 ]
 
-for (const [machine, difference] of changes)
+for (const [machine, difference] of changes) {
   test(`a program that ${difference} does not open the storage, also as a part or as 'previous'`, async () => {
     const asPart = (part: Machine) => combine({ name: 'all', version: 1, parts: { shop: part } })
     const next = defineMachine({ ...base, version: 2, previous: machine as typeof shop })
@@ -242,6 +242,7 @@ for (const [machine, difference] of changes)
       assert.match(await rejection(group.open(1, after)), expected)
     }
   })
+}
 
 test('the names are also checked if the log has no VIEW entry any more', async () => {
   const group = new Group([1])

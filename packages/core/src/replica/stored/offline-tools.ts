@@ -46,10 +46,11 @@ export interface StateAt {
 export async function stateAtEnd(machine: Machine, stored: Stored, signal?: AbortSignal): Promise<StateAt> {
   const { replicated, changedAt } = await replayAll(machine, stored, signal)
   // This is no error here, because a replay is the way to debug such a machine.
-  if (changedAt !== null)
+  if (changedAt !== null) {
     process.emitWarning(`At entry ${changedAt}, this machine gives another state than the replica had`, {
       code: 'QUORATE_HISTORY_CHANGED',
     })
+  }
   const { index, timeMs, members } = replicated
   const versions = { protocol: replicated.versions.protocol, machine: replicated.versions.machine }
   return { index, state: replicated.state, digest: replicated.digest(), timeMs, versions, members }
@@ -65,11 +66,12 @@ export async function replayAll(machine: Machine, stored: Stored, signal?: Abort
 }
 
 function checkMachineName(machine: Machine, { owner }: Stored): void {
-  if (machine.name !== owner.machine)
+  if (machine.name !== owner.machine) {
     throw new QuorateError(
       'WrongMachine',
       `The stored data belongs to the machine '${owner.machine}', not to '${machine.name}'. Pass the machine that wrote this data`,
     )
+  }
 }
 
 type ReplayOptions = Pick<CompleteOptions, 'machine' | 'clock'> &
@@ -86,8 +88,9 @@ export async function replayStored(
   const { replicated, changedAt } = replayed
   // The last VIEW entry may be in the snapshot.
   checkNames(machine, replicated.versions)
-  if (changedAt !== null && changedAt !== acceptHistory)
+  if (changedAt !== null && changedAt !== acceptHistory) {
     throw historyChanged(replicated.versions, stored.record.digest as StoredDigest)
+  }
   // This trial delays no other replica. It reveals a faulty `migrate` on the first node of a rolling upgrade.
   return { ...found, replayed, migrationFailure: replicated.tryMigration().failure }
 }
@@ -118,12 +121,13 @@ export async function checkUpgrade(
   checkMachineName(machine, stored)
   const { replayed, migrationFailure } = await replayStored(stored, { machine, clock: systemClock, signal })
   const { index, versions } = replayed.replicated
-  if (migrationFailure !== null)
+  if (migrationFailure !== null) {
     throw new QuorateError(
       'MachineFailed',
       `The migration from version ${versions.machine} to ${machine.version} fails: ${messageOf(migrationFailure.error)}. Fix migrate`,
       { cause: migrationFailure.error },
     )
+  }
   return {
     index,
     replayed: index - (stored.snapshot?.index ?? 0),
@@ -180,8 +184,9 @@ export function newGroup(stored: Stored, options: NewGroupOptions = {}): NewGrou
   if (index === 0) bad('the stored log is empty, so there is nothing to start a group with')
   const { nodeid = owner.nodeid, group = owner.group } = options
   const voters = voterSet(record.voters, options)
-  if (!voters.nodeids.includes(nodeid))
+  if (!voters.nodeids.includes(nodeid)) {
     bad(`node ${nodeid}, which will use the storage, is not among the voters (${voters.nodeids})`)
+  }
   return {
     owner: { ...owner, nodeid, group: checkGroupName(group) },
     record: {
@@ -210,8 +215,9 @@ function ballotAfter({ promised, epoch }: StorageRecord): Ballot {
 }
 
 function voterSet(before: VoterSet, { voters, policy = before.policy }: NewGroupOptions): VoterSet {
-  if (policy !== 'majority' && policy !== 'votequorum')
+  if (policy !== 'majority' && policy !== 'votequorum') {
     bad(`policy must be 'majority' or 'votequorum' (got ${policy})`)
+  }
   if (voters === undefined) return { nodeids: before.next ?? before.nodeids, policy }
   failOnProblem('The group cannot be restored: voters ', nodeListProblem(voters))
   return { nodeids: [...voters].sort((a, b) => a - b), policy }

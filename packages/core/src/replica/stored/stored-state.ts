@@ -64,12 +64,13 @@ export function storedState(replicated: ReplicatedState, stored: LoadedState | n
 export function restoreStored(replicated: ReplicatedState, stored: LoadedState): void {
   const { snapshot } = stored
   if (snapshot !== null) replicated.restoreFrom(snapshot.decoder)
-  if (snapshot !== null && replicated.index !== snapshot.index)
+  if (snapshot !== null && replicated.index !== snapshot.index) {
     throw new QuorateError(
       'Malformed',
       `The storage names ${snapshot.index} as the index of its snapshot, but the snapshot contains the state at ` +
         `index ${replicated.index}: the storage is damaged. ${damageAdvice}`,
     )
+  }
   checkLogCoversState(stored, replicated.index)
 }
 

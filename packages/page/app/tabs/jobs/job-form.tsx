@@ -367,7 +367,7 @@ function Field({ draft, place, label, hint, options, known, rows, ...input }: Fi
 
 function WorkFields({ draft }: { readonly draft: Draft }): JSX.Element {
   const lines = Math.min(12, Math.max(2, draft.textOf('command').split('\n').length))
-  if (draft.work === 'command')
+  if (draft.work === 'command') {
     return (
       <Field
         draft={draft}
@@ -378,6 +378,7 @@ function WorkFields({ draft }: { readonly draft: Draft }): JSX.Element {
         required
       />
     )
+  }
   if (draft.work === 'handler') return <HandlerFields draft={draft} />
   return (
     <>

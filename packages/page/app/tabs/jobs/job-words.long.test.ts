@@ -13,10 +13,11 @@ const schedules: readonly (readonly [JobSpec, string])[] = [
   [{}, 'Only by hand'],
 ]
 
-for (const [spec, words] of schedules)
+for (const [spec, words] of schedules) {
   test(`${JSON.stringify(spec)} means: ${words}`, () => {
     is(whenOf(spec), words)
   })
+}
 
 test('the next times follow the time zone of the job', () => {
   const beforeSummer = Date.parse('2027-03-27T12:00:00Z')
@@ -33,8 +34,9 @@ test('a time that has passed is not a next time', () => {
 test('a schedule that is not valid is refused', () => {
   // The nodes refuse cron seconds in other time zones than UTC, and durations with fractions.
   const withSeconds = { cron: '0 0 2 * * *', timeZone: 'Europe/Berlin' }
-  for (const spec of [{ cron: '0 2 *' }, withSeconds, { every: 'soon' }, { every: '1.5ms' }])
+  for (const spec of [{ cron: '0 2 *' }, withSeconds, { every: 'soon' }, { every: '1.5ms' }]) {
     throws(() => nextTimes(spec, 0, 1), undefined, JSON.stringify(spec))
+  }
   throws(() => nextTimes({ cron: '0 2 * * *', timeZone: 'Berlin' }, 0, 1), /^The time zone .*'Berlin'/)
 })
 

@@ -116,8 +116,9 @@ function StateTags({ job }: { readonly job: JobInfo }): JSX.Element {
     running > 0 && [last?.status === 'waiting' ? 'waiting' : 'running', 'running'],
     isPaused && ['paused', ''],
   ].filter((tag) => tag !== false)
-  if (tags.length === 0)
+  if (tags.length === 0) {
     tags.push(lastSuccessMs === null ? [last === null ? 'new' : words[last.status], ''] : ['ok', 'succeeded'])
+  }
   return (
     <>
       {tags.map(([text, kind]) => (
@@ -169,8 +170,9 @@ function JobView({
 }): JSX.Element {
   const { data: job, error } = useQuery(({ jobs }) => jobs.query.get, { job: name }, news)
   const isMissing = error?.code === 'not-found'
-  if (job === undefined || isMissing)
+  if (job === undefined || isMissing) {
     return isMissing ? <p class="empty">There is no job “{name}”.</p> : <Problem error={error} />
+  }
   return (
     <>
       <header>
@@ -325,13 +327,14 @@ function Facts({ job }: { readonly job: JobDetails }): JSX.Element {
 
 function WorkText({ spec: { command, request, handler, input } }: Pick<JobDetails, 'spec'>): JSX.Element {
   if (command !== undefined) return <pre>{command}</pre>
-  if (request !== undefined)
+  if (request !== undefined) {
     return (
       <>
         <b>{request.method ?? 'POST'}</b> {request.url ?? `the URL in ${request.urlFile}`}
         {request.body !== undefined && <pre>{request.body}</pre>}
       </>
     )
+  }
   return (
     <>
       The function <b>{handler}</b> of a connected application

@@ -30,7 +30,7 @@ export function splitOutput(output: string, search: string): Piece[] {
   const pieces: Piece[] = []
   let position = 0
   let next = 0
-  for (const { content, fg, bg, decorations } of parts)
+  for (const { content, fg, bg, decorations } of parts) {
     for (let rest = content; rest !== ''; ) {
       const [start, end] = matches[next] ?? [Number.POSITIVE_INFINITY, 0]
       const isMatch = position >= start
@@ -46,6 +46,7 @@ export function splitOutput(output: string, search: string): Piece[] {
       position += text.length
       if (position === end) next += 1
     }
+  }
   return pieces
 }
 

@@ -60,13 +60,15 @@ test("a user's command shows its fields, and why it was rejected", () => {
 })
 
 test('an input of any shape gives a line', () => {
-  for (const input of [null, 7, [[]], { key: { toString: 1 }, success: [null], wants: 'x', value: [] }])
+  for (const input of [null, 7, [[]], { key: { toString: 1 }, success: [null], wants: 'x', value: [] }]) {
     for (const [service, name] of [
       ['store', 'put'],
       ['store', 'transact'],
       ['locks', 'acquire'],
-    ] as const)
+    ] as const) {
       is(format(service, name, input).startsWith(name), true)
+    }
+  }
 })
 
 test.run()

@@ -33,10 +33,11 @@ const show = (value: unknown): string => flatten(value)
 /** Lists the values in an input, as in `pool=lab range.first=1`. Omits those that are null or empty. */
 function flatten(value: unknown, path = ''): string {
   if (value === null || value === undefined || value === '') return ''
-  if (typeof value === 'object' && !Array.isArray(value))
+  if (typeof value === 'object' && !Array.isArray(value)) {
     return join(
       ...Object.entries(value).map(([name, part]) => flatten(part, path ? `${path}.${name}` : name)),
     )
+  }
   const text = Array.isArray(value) ? value.map(show).join(', ') : `${value}`
   return path && text ? `${path}=${text}` : text
 }

@@ -54,13 +54,14 @@ export function Playground(): JSX.Element | null {
     return () => events.close()
   }, [address])
   if (state === null) return null
-  if (state === 'lost')
+  if (state === 'lost') {
     return (
       <p class="panel" role="alert">
         The playground is restarting or has stopped, or this tab lacks its token. Open the address that it
         printed when it started.
       </p>
     )
+  }
   const last = Math.max(0, ...state.nodes.map(({ report }) => report?.entries.at(-1)?.index ?? 0))
   const longest = state.nodes.find(({ report }) => report?.entries.at(-1)?.index === last)
   const indexes = (longest?.report?.entries ?? [])
@@ -142,8 +143,9 @@ function describeNode(
   { process, isIsolated, report }: PlaygroundNode,
   hasMajority: boolean,
 ): readonly [level: string, text: string] {
-  if (report === null)
+  if (report === null) {
     return process === 'starting' ? ['warn', process] : ['bad', process === 'running' ? 'exited' : process]
+  }
   if (isIsolated) return ['bad', 'isolated']
   if (report.transfer !== null) return ['warn', 'catching up']
   return report.isPrimary ? ['good', 'in the majority'] : ['warn', hasMajority ? 'in a round' : 'no majority']

@@ -38,10 +38,11 @@ export function listFields(
   path: readonly string[] = [],
   isRequired = true,
 ): InputField[] {
-  if (hasFields(schema))
+  if (hasFields(schema)) {
     return Object.entries(schema.properties ?? {}).flatMap(([name, inner]) =>
       listFields(inner, [...path, name], isRequired && schema.required?.includes(name) === true),
     )
+  }
   const choices = schema.enum ?? (schema.type === 'boolean' ? [true, false] : [])
   const kind = choices.length > 0 ? 'choice' : (kinds.get(schema.type) ?? 'json')
   return [{ path, kind, choices, isRequired, schema }]

@@ -36,8 +36,9 @@ export function Machine(): JSX.Element | null {
     : denialOf('operator')
   const shapes = useQuery(({ admin }) => admin.query.machine, denial === null ? undefined : null, news)
   const commands = useCommands()
-  if (commands.data === undefined || (denial === null && shapes.data === undefined))
+  if (commands.data === undefined || (denial === null && shapes.data === undefined)) {
     return <Problem error={shapes.error ?? commands.error} />
+  }
   const { services = [], isCombined = false } = shapes.data ?? {}
   const places = [
     ...services

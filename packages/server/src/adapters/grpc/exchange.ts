@@ -203,11 +203,12 @@ export class Exchange implements Holder {
     const head = first.length >= headBytes ? first : Buffer.concat(this.#chunks, headBytes)
     if (head[0] !== 0) throw new RpcError('unimplemented', 'This node accepts no compressed requests')
     const end = headBytes + head.readUInt32BE(1)
-    if (end - headBytes > bytesMax)
+    if (end - headBytes > bytesMax) {
       throw new RpcError(
         'resourceExhausted',
         `grpc: received message larger than max (${end - headBytes} vs. ${bytesMax})`,
       )
+    }
     if (this.#chunkBytes < end) {
       if (end > longBytes) this.#uploads.add(this)
       this.#account()
@@ -269,8 +270,9 @@ export class Exchange implements Holder {
   #account(): void {
     // A stream that is paused still receives a window of bytes.
     const windowBytes = this.#uploads.has(this) ? partLength : 0
-    if (!this.isOver)
+    if (!this.isOver) {
       this.#memory.set(this, this.#ownBytes + this.#chunkBytes + this.#unsentBytes + windowBytes)
+    }
   }
 
   #end(): void {

@@ -177,8 +177,9 @@ export class GrpcServer {
       })
     }
     async function* requests(): AsyncIterable<never> {
-      for (let bytes = await exchange.read(bytesMax); bytes !== null; bytes = await exchange.read(bytesMax))
+      for (let bytes = await exchange.read(bytesMax); bytes !== null; bytes = await exchange.read(bytesMax)) {
         yield await scheduler.call(exchange, 'begin', () => decode(bytes))
+      }
     }
     await call.stream(method, requests(), noSize, (response) => exchange.write(method.encode(response)))
     await exchange.finish(null)
@@ -220,17 +221,20 @@ export class GrpcServer {
    */
   #noteRejection(connection: Connection): void {
     connection.rejections += 1
-    if (connection.rejections > rejectionsMax + (connection.isKnown ? callsMax.known : 0))
+    if (connection.rejections > rejectionsMax + (connection.isKnown ? callsMax.known : 0)) {
       connection.session.close()
+    }
   }
 
   #endStalled(): void {
     const beforeMs = performance.now() - this.#options.unreadMs
-    for (const exchange of this.#exchanges.keys())
+    for (const exchange of this.#exchanges.keys()) {
       if (exchange.stalledSinceMs < beforeMs) exchange.disconnect()
+    }
     // A session that is destroyed would wait for its client to read, and so keep its socket.
-    for (const { isKnown, openedMs, socket } of this.#connections)
+    for (const { isKnown, openedMs, socket } of this.#connections) {
       if (!isKnown && openedMs < beforeMs) socket.destroy()
+    }
   }
 }
 

@@ -119,18 +119,21 @@ function closeWithCredential(request: FastifyRequest, response: ServerResponse, 
 export function enforcePrefixes(app: FastifyInstance): void {
   app.addHook('onRoute', ({ url, config }) => {
     const parameters = [...url.matchAll(/(?<=:)\w+|\*$/g)].map(([name]) => name)
-    for (const [kind, parameter] of listParameters(config?.prefixes))
-      if (!parameters.includes(parameter))
+    for (const [kind, parameter] of listParameters(config?.prefixes)) {
+      if (!parameters.includes(parameter)) {
         throw new TypeError(
           `The rule for the ${kind} of ${url} must name a parameter of this path (got '${parameter}')`,
         )
+      }
+    }
   })
   // Only now the parameters are what the handler receives: a name may have come in the query.
   app.addHook('preHandler', (request, _, done) => {
     // An identity without prefixes may use all names. Public routes have no identity.
     if ((request.identity as Identity | undefined)?.prefixes === null) return done()
-    for (const [kind, parameter] of listParameters(request.routeOptions.config.prefixes))
+    for (const [kind, parameter] of listParameters(request.routeOptions.config.prefixes)) {
       new Scope(request.identity, kind).check(`${(request.params as Record<string, unknown>)[parameter]}`)
+    }
     done()
   })
 }
@@ -154,13 +157,14 @@ export function auditRoutes(app: FastifyInstance, audit: Audit): void {
       trails.set(request, trail)
       return trail
     }
-    if (dispatchedAudit === undefined)
+    if (dispatchedAudit === undefined) {
       route.preHandler = [route.preHandler ?? []].flat().concat((request, _, done) => {
         // Padding can push the name of what is changed out of the logged part of the URL.
         const parsed = request.url.length > urlLengthMax ? pick(request, ['params', 'query']) : undefined
         findTrail(request)?.start(rule, () => request.body, parsed)
         done()
       })
+    }
     route.onSend = [route.onSend ?? []].flat().concat((request, { statusCode }, payload, done) => {
       findTrail(request)?.end(statusCode)
       done(null, payload)

@@ -195,7 +195,7 @@ function rejectOtherMethods(app: FastifyInstance): () => void {
   const known = new Map<string, string[]>()
   app.addHook('onRoute', ({ url, method }) => void known.set(url, [...(known.get(url) ?? []), method].flat()))
   return () => {
-    for (const [url, methods] of [...known])
+    for (const [url, methods] of [...known]) {
       app.route({
         url,
         method: app.supportedMethods.filter((method) => !methods.includes(method)),
@@ -209,6 +209,7 @@ function rejectOtherMethods(app: FastifyInstance): () => void {
         },
         handler: () => undefined,
       })
+    }
   }
 }
 

@@ -103,8 +103,9 @@ export function boundClients(
     const connection = connections.get(request.raw.socket)
     // Public routes have no identity.
     const identity = request.identity as Identity | undefined
-    if (connection !== undefined && identity !== undefined)
+    if (connection !== undefined && identity !== undefined) {
       connection.client = nameAdmitted(identity, request.raw.socket.remoteAddress)
+    }
     done(null, payload)
   })
   app.addHook('preHandler', (request, { raw: response }, done) => {

@@ -13,8 +13,9 @@ import { DevGroup } from '../../node/dev-group.ts'
 import { listen } from './listen.ts'
 
 const executablePath = spawnSync('which', ['chromium'], { encoding: 'utf8' }).stdout.trim()
-if (executablePath === '')
+if (executablePath === '') {
   console.log('connect is not tested in a browser. It needs one: apt-get install chromium.')
+}
 
 /** The program of the page. The test gives it the functions `urls`, `crash` and `report`. */
 const program = `
@@ -73,8 +74,9 @@ browserTest('calls are typed and applied once, and a watch resumes at another no
     await page.routeWebSocket('**/websocket', (client) => {
       const node = client.connectToServer()
       client.onMessage((frame) => {
-        if (frame.includes('/commands/count') && sent++ === 0)
+        if (frame.includes('/commands/count') && sent++ === 0) {
           node.onMessage((reply) => (reply.includes('"response"') ? client.close() : client.send(reply)))
+        }
         node.send(frame)
       })
     })

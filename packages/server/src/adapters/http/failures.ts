@@ -31,10 +31,12 @@ function describeFrameworkError(
   { statusCode = 400, message }: FastifyError,
   bodyBytesMax: number,
 ): RequestError {
-  if (statusCode === 413)
+  if (statusCode === 413) {
     return new RequestError(413, 'body-too-large', `The body must have at most ${bodyBytesMax} bytes`)
-  if (statusCode === 415)
+  }
+  if (statusCode === 415) {
     return new RequestError(415, 'bad-request', 'Send JSON, with the header content-type: application/json')
+  }
   // The message starts with `body/` or `querystring/` and the path of the wrong field. Without a path, omit this
   // prefix.
   return new RequestError(statusCode, 'bad-request', message.replaceAll(/(body|querystring)\/ /g, ''))

@@ -18,10 +18,12 @@ test('an unknown host name is refused, but not an address or a name of this host
     'evil.example:8080',
     'localhost.evil.example',
     '127.0.0.1.evil.example',
-  ])
+  ]) {
     is(isRefused({ host }), true, host)
-  for (const host of ['127.0.0.1:8080', '[::1]:8080', 'localhost', 'LOCALHOST:1', hostname()])
+  }
+  for (const host of ['127.0.0.1:8080', '[::1]:8080', 'localhost', 'LOCALHOST:1', hostname()]) {
     is(isRefused({ host }), false, host)
+  }
   is(isRefused({ host: 'locks.example:8090' }, ['locks.example']), false)
   // Only HTTP/1.0 allows requests without a Host header, and browsers do not use HTTP/1.0.
   is(isRefused({}), false)
@@ -41,8 +43,9 @@ test('a page of another origin is refused, with and without Sec-Fetch-Site', () 
     [{ 'sec-fetch-site': 'same-origin', origin: 'https://proxy.example' }, false],
     [{ 'sec-fetch-site': 'none' }, false],
     [{}, false],
-  ] as const)
+  ] as const) {
     is(isRefused({ host, ...headers }), expected, JSON.stringify(headers))
+  }
   is(isRefused({ host, origin: 'http://proxy.example' }, ['proxy.example']), false)
 })
 
@@ -55,9 +58,11 @@ test('a request may come from the page of any node, and may use the host name of
     ['http://node2.example:8443', true],
     ['https://node2.example', true],
     ['http://10.0.0.1:8081', true],
-  ] as const)
-    for (const site of [{}, { 'sec-fetch-site': 'cross-site' }])
+  ] as const) {
+    for (const site of [{}, { 'sec-fetch-site': 'cross-site' }]) {
       is(isRefused({ host, origin, ...site }), expected, origin)
+    }
+  }
   is(isRefused({ host: 'node2.example:8443' }), false)
 })
 

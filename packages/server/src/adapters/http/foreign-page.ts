@@ -26,11 +26,13 @@ export function denialOfForeignPage(request: Head, names: OwnNames): string | nu
   const asked = host === undefined ? null : parse(`http://${host}`)
   // DNS rebinding: the owner of a page can let its host name resolve to this service, so that the browser
   // treats both as one site. That is impossible with an IP address in place of the name.
-  if (host !== undefined && !isOurs(asked?.hostname ?? '', names))
+  if (host !== undefined && !isOurs(asked?.hostname ?? '', names)) {
     return `This service does not know the host name '${host}'. If that is its name, ${advice(asked)}`
+  }
   // Anybody on the network can forge a page without TLS, and the browser would send its client certificate for it.
-  if (hasTls(request) && page?.protocol === 'http:' && !isLoopback(page.hostname.replace(/^\[|\]$/g, '')))
+  if (hasTls(request) && page?.protocol === 'http:' && !isLoopback(page.hostname.replace(/^\[|\]$/g, ''))) {
     return `The page of ${origin} has no TLS, so it needs an access token. Or open it with https://`
+  }
   return denialOfForeignOrigin(request, names)
 }
 
@@ -64,8 +66,9 @@ const originOf = (url: string): string => new URL(url).origin.replace('//localho
 
 function isOurs(name: string, { hosts, urls }: OwnNames): boolean {
   const isAddress = isIP(name.replace(/^\[(.*)\]$/, '$1')) !== 0
-  if (isAddress || name === 'localhost' || hosts.includes(name) || name === hostname().toLowerCase())
+  if (isAddress || name === 'localhost' || hosts.includes(name) || name === hostname().toLowerCase()) {
     return true
+  }
   return urls().some((url) => new URL(url).hostname === name)
 }
 

@@ -45,14 +45,16 @@ test('a deadline is a cluster time, and needs a key', async ({ group }) => {
   const until = (deadline: unknown) =>
     add(group, 1, 0, { 'idempotency-key': 'c', 'quorate-deadline': deadline })
   equal(await until(nowMs - 100_000), [410, 'command-expired', undefined])
-  for (const deadline of ['soon', '', '1.5', nowMs + 2 * 86_400_000])
+  for (const deadline of ['soon', '', '1.5', nowMs + 2 * 86_400_000]) {
     equal(await until(deadline), [400, 'bad-request', undefined])
+  }
   for (const bad of [
     { 'quorate-deadline': nowMs },
     { 'idempotency-key': '' },
     { 'idempotency-key': 'k'.repeat(256) },
-  ])
+  ]) {
     equal(await add(group, 1, 0, bad), [400, 'bad-request', undefined])
+  }
   is(await until(nowMs + 600_000), await readValue(group))
 })
 

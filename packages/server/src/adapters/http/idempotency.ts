@@ -63,10 +63,12 @@ export function toIdempotency({ key, client, sequence, deadline }: CallOptions):
     if (key !== undefined) return { key, sequence, notAfterMs: deadline }
     return deadline === undefined ? undefined : fail('A deadline needs an idempotency key, or a client id')
   }
-  if (client === undefined || sequence === undefined || deadline === undefined || key !== undefined)
+  if (client === undefined || sequence === undefined || deadline === undefined || key !== undefined) {
     fail('Send a client id, a sequence number and a deadline together, and without an idempotency key')
-  if (client.length > clientLengthMax)
+  }
+  if (client.length > clientLengthMax) {
     fail(`A client id must have at most ${clientLengthMax} characters (got ${client.length})`)
+  }
   // No idempotency key has a space.
   return { key: ` ${client}`, sequence, notAfterMs: deadline }
 }

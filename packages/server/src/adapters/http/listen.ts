@@ -62,10 +62,11 @@ export async function listenPrivately(server: Server, path: string): Promise<() 
   const folder = mkdtempSync(`${dirname(path)}/.`)
   const hidden = join(folder, 's')
   try {
-    if ([path, hidden].some((each) => Buffer.byteLength(each) > pathBytesMax))
+    if ([path, hidden].some((each) => Buffer.byteLength(each) > pathBytesMax)) {
       throw new Error(
         `The path of the socket ${path} is too long. Choose one of at most ${pathBytesMax - 8} bytes`,
       )
+    }
     await once(server.listen({ path: hidden, exclusive: true }), 'listening')
     chmodSync(hidden, 0o600)
     linkSync(hidden, path)

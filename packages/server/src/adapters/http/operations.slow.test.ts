@@ -107,8 +107,9 @@ test('each route needs its role, and other commands are not exposed', async (con
   equal(await Promise.all(roles.map((role) => status('/commands/clear', role))), [403, 403, 200])
   equal([await status('/commands/count', 'reader'), await status('/events', 'reader')], [403, 403])
   equal([await status('/queries/size', 'reader'), await status('/queries/size', 'nobody')], [200, 401])
-  for (const name of ['hidden', 'unchecked', '$drain', '$once', 'constructor'])
+  for (const name of ['hidden', 'unchecked', '$drain', '$once', 'constructor']) {
     is(await status(`/commands/${name}`, 'operator'), 404)
+  }
 })
 
 test('a key of the caller survives its connection, and hand-written routes stand beside the derived ones', async ({
@@ -151,14 +152,17 @@ test('no input makes a route fail or wait', async (context) => {
     /^\/(commands|queries|watches)\/(?!admin)/.test(url),
   )
   is(urls.length, 15)
-  for (const url of urls)
-    for (const type of ['application/json', 'application/vnd.quorate+json'])
-      for (const body of bodies)
+  for (const url of urls) {
+    for (const type of ['application/json', 'application/vnd.quorate+json']) {
+      for (const body of bodies) {
         is(
           (await post(context, url, body, { type, token: 'operator' })).status,
           400,
           `${url} ${type} ${body.slice(0, 30)} ${body.length}`,
         )
+      }
+    }
+  }
 })
 
 test('the answer to an input with many mistakes is short', async (context) => {

@@ -25,7 +25,7 @@ export function addOperationRoutes(app: Routes, dispatcher: Dispatcher): void {
     const isSafe = kind !== 'commands'
     const querystring = strict({ ...(kind === 'queries' && stale.shape), ...(target.waits && hold.shape) })
     const findUserSources = () => dispatcher.findUserSources(target)
-    for (const method of isSafe && !target.needsInput ? (['POST', 'GET'] as const) : (['POST'] as const))
+    for (const method of isSafe && !target.needsInput ? (['POST', 'GET'] as const) : (['POST'] as const)) {
       app.route({
         method,
         url: target.path,
@@ -41,6 +41,7 @@ export function addOperationRoutes(app: Routes, dispatcher: Dispatcher): void {
         },
         handler: (_, reply) => respond(dispatcher, target, reply),
       })
+    }
   }
 }
 

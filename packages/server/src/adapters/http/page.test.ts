@@ -21,8 +21,9 @@ test('the page may use only its own files, and browsers may cache /assets for a 
     [program.payload, program.headers['cache-control']],
     ['the program', 'public, max-age=31536000, immutable'],
   )
-  for (const name of ['', 'none.js', '..%2findex.html'])
+  for (const name of ['', 'none.js', '..%2findex.html']) {
     is((await app.inject(`/assets/${name}`)).statusCode, 404)
+  }
   await app.close()
 })
 

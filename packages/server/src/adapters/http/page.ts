@@ -21,11 +21,13 @@ const assetHeaders = { 'cache-control': 'public, max-age=31536000, immutable' }
 export function pageRoutes(app: Routes, loadFiles = loadPageFiles): void {
   async function send(reply: FastifyReply, name: string, headers: object): Promise<FastifyReply> {
     const files = await loadFiles()
-    if (files === null)
+    if (files === null) {
       throw new RequestError(404, 'no-page', 'The web page is not built. Build it: npm run build')
+    }
     const file = files.get(name)
-    if (file === undefined)
+    if (file === undefined) {
       throw new RequestError(404, 'no-such-file', `The web page has no file '${name}'. Reload the page`)
+    }
     return reply
       .headers({ ...headers, 'x-content-type-options': 'nosniff' })
       .type(file.type)

@@ -71,12 +71,13 @@ const halfHello = Buffer.from([0x16, 3, 1, 0x10, 0, 1])
 
 test('one port speaks TLS and plain text, also after clients that send nonsense or vanish', async () => {
   await using open = await openPort()
-  for (const bytes of ['', '\x16', '\x16\x03\x01\x00\x04junk', '\0\0\0'])
+  for (const bytes of ['', '\x16', '\x16\x03\x01\x00\x04junk', '\0\0\0']) {
     for (const end of ['end', 'resetAndDestroy'] as const) {
       const socket = await open.connect()
       await new Promise((resolve) => socket.write(bytes, resolve))
       await untilClosed(socket[end]())
     }
+  }
   equal(
     [await ask(await shakeHands(await open.connect())), await ask(await open.connect())],
     ['secure', 'plain'],

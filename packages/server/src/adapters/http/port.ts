@@ -149,8 +149,9 @@ export class Port {
     const address = socket.remoteAddress
     // The client has already reset the connection.
     if (address === undefined) return void socket.destroy()
-    if (this.#connections >= this.#limits.connectionsMax && !this.#closeStrangers())
+    if (this.#connections >= this.#limits.connectionsMax && !this.#closeStrangers()) {
       return void socket.destroy()
+    }
     this.#connections += 1
     socket.once('close', () => this.#connections--)
     if (!isLoopback(address)) exposed.add(socket)
@@ -198,8 +199,9 @@ export class Port {
 
   /** Returns false if no stranger has a connection. */
   #closeStrangers(): boolean {
-    for (const socket of this.#strangers.keys())
+    for (const socket of this.#strangers.keys()) {
       if (this.#listener.isAdmitted(socket)) this.#strangers.delete(socket)
+    }
     const chosen = chooseToClose([...this.#strangers], ([, address]) => address)
     for (const [socket] of chosen) {
       this.#strangers.delete(socket)

@@ -47,8 +47,9 @@ function fillInNames(request: FastifyRequest): void {
   const query = request.query as { name?: string | string[] | undefined }
   if (query.name === undefined) return
   const names = [query.name].flat()
-  for (const [param, value] of Object.entries(params))
+  for (const [param, value] of Object.entries(params)) {
     if (value === placeholder) params[param] = names.shift() ?? value
+  }
   if (names.length === 0) delete query.name
   else query.name = names.length === 1 ? names[0] : names
 }
@@ -57,12 +58,13 @@ function fillInNames(request: FastifyRequest): void {
 function checkEncoding(url: string): void {
   const start = url.indexOf('?')
   if (start === -1 || !url.includes('%', start)) return
-  for (const parameter of url.slice(start + 1).split('&'))
+  for (const parameter of url.slice(start + 1).split('&')) {
     try {
       decodeURIComponent(parameter)
     } catch {
       fail(`A query must be percent-encoded UTF-8, with %25 for a percent sign (got ${parameter})`)
     }
+  }
 }
 
 /** Validates with zod. Also rejects an empty parameter that zod has turned into 0: a script's variable may be unset. */
@@ -74,9 +76,11 @@ const compileValidator: FastifySchemaCompiler<z.ZodType> = (route) => {
   if (route.httpPart === 'body') return validate
   return (given: Readonly<Record<string, unknown>>) => {
     const result = validate(given) as { readonly value?: object }
-    for (const [name, value] of Object.entries(result.value ?? {}))
-      if (value === 0 && `${given[name]}`.trim() === '')
+    for (const [name, value] of Object.entries(result.value ?? {})) {
+      if (value === 0 && `${given[name]}`.trim() === '') {
         return { error: new Error(`${route.httpPart}/${name} must be a number, but is empty`) }
+      }
+    }
     return result
   }
 }

@@ -16,13 +16,14 @@ const creations = new WeakMap<Host, Promise<Certified>>()
 
 /** Creates the CA unless the group has one. Returns the group's CA. */
 export async function ensureCa(host: Host, call: OnceOptions): Promise<Certified> {
-  if (!creations.has(host))
+  if (!creations.has(host)) {
     creations.set(
       host,
       loadCertificates()
         .then(({ createCa }) => createCa())
         .finally(() => creations.delete(host)),
     )
+  }
   const created = await creations.get(host)
   return host.metadata.update(recordKey, (old) => (old ?? created) as Certified, call)
 }

@@ -46,10 +46,12 @@ test("a node's certificate is valid only for a server, and a client's only for a
 
 test("a node's certificate has the names of its host in the form that clients compare, and no invalid one", () => {
   const certificate = new X509Certificate(node)
-  for (const name of ['node1.example', 'xn--bcher-kva.example', 'localhost', hostname().toLowerCase()])
+  for (const name of ['node1.example', 'xn--bcher-kva.example', 'localhost', hostname().toLowerCase()]) {
     is(certificate.checkHost(name), name)
-  for (const address of ['127.0.0.1', '::1', 'fd00::1', '::ffff:10.0.0.1'])
+  }
+  for (const address of ['127.0.0.1', '::1', 'fd00::1', '::ffff:10.0.0.1']) {
     is(certificate.checkIP(address), address)
+  }
   equal(
     names.filter((name) => /^(|::|fe80:.*)$|[ *]/.test(name)),
     [],

@@ -84,8 +84,9 @@ test('a certificate that is not valid at this time replaces no other, but does n
 
 test('a client rejects an unusable pair, and a CA without a certificate', () => {
   const urls = ['https://127.0.0.1:1']
-  for (const { cert, key } of broken)
+  for (const { cert, key } of broken) {
     throws(() => new Nodes(urls, { cert: read(cert), key: read(key) }), /`cert` and `key`/, `${cert} ${key}`)
+  }
   for (const ca of ['', '\n', read(rsa.key), rsa.cert]) throws(() => new Nodes(urls, { ca }), /The CA must/)
 })
 

@@ -82,11 +82,13 @@ function checkPurpose({ publicKey, keyUsage }: X509Certificate): void {
   const kind = `${publicKey.asymmetricKeyDetails?.namedCurve ?? publicKey.asymmetricKeyType}`
   if (!keyKinds.includes(kind)) throw new Error(`the key must be one of ${keyKinds.join(', ')} (got ${kind})`)
   // Without the extension, a certificate has all purposes.
-  if (keyUsage?.includes(serverAuth) === false)
+  if (keyUsage?.includes(serverAuth) === false) {
     throw new Error(`the extended key usage must include serverAuth (got ${keyUsage.join(', ')})`)
+  }
 }
 
 function checkDates({ validFrom, validTo }: X509Certificate): void {
-  if (Date.now() < Date.parse(validFrom) || Date.now() > Date.parse(validTo))
+  if (Date.now() < Date.parse(validFrom) || Date.now() > Date.parse(validTo)) {
     throw new Error(`it is valid only from ${validFrom} until ${validTo}`)
+  }
 }

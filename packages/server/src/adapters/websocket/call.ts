@@ -164,8 +164,9 @@ export class WebSocketCall implements Peer, PartSource {
     this.identity = identity
     this.credential = credential ?? null
     this.#countFor(nameAdmitted(identity, this.#connection.request.socket.remoteAddress))
-    if (watch !== undefined && !newest.survivesCredential)
+    if (watch !== undefined && !newest.survivesCredential) {
       this.#listeners.push(watch(() => interrupt(this.#stream, () => this.end(401))))
+    }
   }
 
   /** Until its authentication, a call counts for the connection's address, or for the identity of an earlier call. */

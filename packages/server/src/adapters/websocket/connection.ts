@@ -169,8 +169,9 @@ export class WebSocketConnection implements Holder {
       messages.push(frame.toString('utf8', start, end))
       start = end + 1
     }
-    if (messages.length > frameLimits.messagesMax)
+    if (messages.length > frameLimits.messagesMax) {
       return void this.#reject(`A frame must have at most ${frameLimits.messagesMax} messages`)
+    }
     this.#inbox.push(...messages)
     this.#inboxLength += frame.length
   }
@@ -192,8 +193,9 @@ export class WebSocketConnection implements Holder {
     this.#setBusy(this.#inbox.length > 0)
     const bytes = this.#partialBytes + this.#inboxLength + this.outbox.length + socket.writableLength
     this.options.memory.set(this, bytes)
-    if (this.#stage === 'closing' && this.#calls.size + this.#inbox.length + this.outbox.length === 0)
+    if (this.#stage === 'closing' && this.#calls.size + this.#inbox.length + this.outbox.length === 0) {
       this.#webSocket.close(closeCodes.goingAway)
+    }
   }
 
   #setBusy(isBusy: boolean): void {
@@ -215,8 +217,9 @@ export class WebSocketConnection implements Holder {
     while (this.#inbox.length > 0 && this.#mayRead) {
       const message = this.#inbox.shift() as string
       // After the close frame, a call could get no response.
-      if (webSocket.readyState === webSocket.OPEN && !this.#handle(message))
+      if (webSocket.readyState === webSocket.OPEN && !this.#handle(message)) {
         this.#reject('This is not a valid message. See docs/internals/websocket.md')
+      }
     }
     if (this.#inbox.length === 0) this.#inboxLength = 0
     this.#admissions.clear()

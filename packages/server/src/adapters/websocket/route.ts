@@ -36,8 +36,9 @@ export function addWebSocketRoute(app: Routes, options: WebSocketOptions): void 
     { schema: { tags: builtIn, summary, response: { 200: z.object({}), ...failures } }, ...allow(null) },
     ({ raw: request }, reply) => {
       if (options.closing.aborted) throw new QuorateError('Closed', 'This node is shutting down')
-      if (request.headers.upgrade?.toLowerCase() !== 'websocket')
+      if (request.headers.upgrade?.toLowerCase() !== 'websocket') {
         return void reply.header('cache-control', 'no-store').send({})
+      }
       // CORS does not apply to a WebSocket.
       const denial = denialOfForeignOrigin(request, names)
       if (denial !== null) throw new RequestError(403, 'forbidden', denial)

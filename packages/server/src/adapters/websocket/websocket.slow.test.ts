@@ -74,8 +74,9 @@ test.after.each(openGates)
 test.after(() => group.close())
 
 test('a foreign page gets no connection, and a foreign host name needs a token', async () => {
-  for (const origin of ['http://evil.example', 'null', 'http://127.0.0.1:1'])
+  for (const origin of ['http://evil.example', 'null', 'http://127.0.0.1:1']) {
     match(await RawSocket.open(group.url(1), { origin }).then(String, String), '403')
+  }
   for (const origin of [group.url(1), group.url(2), 'https://app.example']) {
     using socket = await RawSocket.open(group.url(1), { origin })
     is((await socket.call('/commands/add'))[0], 200)
@@ -141,8 +142,16 @@ test('a message that breaks the protocol closes the connection, and an invalid c
     is(await socket.closed, frame.length > 128 * 1024 ? 1009 : 1008, frame.slice(0, 50))
   }
   using socket = await RawSocket.open(group.url(1))
-  for (const options of [{ other: 1 }, { stale: true }, { holdMs: 5 }, { client: 'a' }, { deadline: 1 }, []])
+  for (const options of [
+    { other: 1 },
+    { stale: true },
+    { holdMs: 5 },
+    { client: 'a' },
+    { deadline: 1 },
+    [],
+  ]) {
     is((await socket.call('/commands/add', { options }))[0], 400)
+  }
   for (const body of ['{', '{"__proto__":1}']) is((await socket.call('/queries/text', { body }))[0], 400)
   is((await socket.call('/queries/text', { body: '1'.padEnd(70_000) }))[0], 413)
   is((await socket.call('/metrics'))[0], 404)
@@ -267,10 +276,11 @@ test('a call that waits keeps only its own message in memory, and not its frame'
   }
   using socket = await RawSocket.open(group.url(1))
   const before = measureHeap()
-  for (let id = 1; id <= 400; id++)
+  for (let id = 1; id <= 400; id++) {
     socket.webSocket.send(
       `["call",${id},"/queries/neverFor",{"holdMs":50000}]\n"${'x'.repeat(20)}"\x1e["ping"]\n${'x'.repeat(120_000)}`,
     )
+  }
   await waitUntil(async () => (await countPolls(group.node(1))) === 400)
   const bytesPerCall = (measureHeap() - before) / 400
   ok(bytesPerCall < 40_000, `${bytesPerCall} bytes`)

@@ -179,8 +179,9 @@ test('each change of a value is found, with the commands that may have caused it
 
 test('a page has fewer changes if they are long, and the next page has the rest', async (context) => {
   const { submit } = context.group.node(1).replica.part('notes')
-  for (let count = 0; count < 6; count++)
+  for (let count = 0; count < 6; count++) {
     await submit.write({ name: 'long', text: `${count}`.repeat(60_000) })
+  }
   const found: string[] = []
   const pages: number[] = []
   for (let before: number | null | undefined; before !== null; ) {

@@ -25,11 +25,13 @@ export function partAt(state: unknown, path: readonly string[]): unknown {
 
 function childOf(part: unknown, name: string): unknown {
   if ((part instanceof Table || part instanceof Map) && part.has(name)) return part.get(name)
-  if (Array.isArray(part) || kindOf(part) === 'object')
+  if (Array.isArray(part) || kindOf(part) === 'object') {
     return Object.hasOwn(part as object, name) ? Reflect.get(part as object, name) : nothing
+  }
   // The name of a set's item is its position. The name of a map's key is its JSON, unless the key is a string.
-  if (part instanceof Map || part instanceof Set)
+  if (part instanceof Map || part instanceof Set) {
     for (const [key, child] of childrenOf(part)) if (key === name) return child
+  }
   return nothing
 }
 

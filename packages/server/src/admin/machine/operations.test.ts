@@ -77,8 +77,9 @@ test('each service lists its fields, and each field has a value', async (context
     ['value', { field: '__proto__' }],
     ['timers', { service: 'none' }],
     ['rows', { service: 'library', table: 'books', index: 'x' }],
-  ] as const)
+  ] as const) {
     is((await ask(context, query, input)).statusCode, 404, query)
+  }
 })
 
 test('a table is searched by key or by an index, and each row is listed once', async (context) => {
@@ -106,8 +107,9 @@ test('timers are listed in the order of firing, until their inputs are too large
     ],
   )
   equal((await ask(context, 'timers', { service: 'other' })).json().result.items, [])
-  for (let each = 0; each < 20; each++)
+  for (let each = 0; each < 20; each++) {
     await submit.lend({ title: `big ${each}`, days: 3, note: 'x'.repeat(60_000) })
+  }
   const large = await list<TimerInfo>(context, 'timers', { search: 'big' })
   equal([large.items.length, large.isCut, JSON.stringify(large).length < 50_000], [17, true, true])
 })
@@ -126,8 +128,9 @@ test('an effect shows its attempts and its last error', async (context) => {
 test('only operators see values', async (context) => {
   const token = await context.group.createToken('eve', { role: 'client' })
   is((await ask(context, 'machine', undefined, token)).statusCode, 200)
-  for (const path of ['value', 'rows', 'timers', 'effects'])
+  for (const path of ['value', 'rows', 'timers', 'effects']) {
     is((await ask(context, path, {}, token)).statusCode, 403, path)
+  }
 })
 
 test.run()

@@ -56,8 +56,9 @@ export const machineQueries = {
       readService(input, call, ({ state }) => {
         const path = [input.field, input.key].filter((each) => each !== undefined)
         const value = partAt(state, path)
-        if (value === nothing)
+        if (value === nothing) {
           throw new RequestError(404, 'not-found', `The state has no '${path.join("' with the key '")}'`)
+        }
         return { value: asJson(value, valueLengthMax) }
       }),
   }),
@@ -97,8 +98,9 @@ const listParts = (machine: Machine): Readonly<Record<string, Machine>> =>
 /** Like `findRunning`, for a service by its name. @throws {RequestError} `not-found` */
 function findService(whole: Replica, machine: Machine, service: string | undefined): Replica {
   const parts = listParts(machine)
-  if (service !== undefined && Object.hasOwn(parts, service))
+  if (service !== undefined && Object.hasOwn(parts, service)) {
     return findRunning(whole.part(service as never), parts[service] as Machine)
+  }
   if (service === undefined || service === machine.name) return findRunning(whole, machine)
   throw new RequestError(404, 'not-found', `There is no service '${service}'. See the query 'machine'`)
 }
@@ -133,13 +135,15 @@ const fieldsMax = 200
 /** @throws {RequestError} `not-found` */
 function findTable(state: unknown, name: string, index: string | undefined): AnyTable {
   const table = partAt(state, [name])
-  if (!(table instanceof Table))
+  if (!(table instanceof Table)) {
     throw new RequestError(404, 'not-found', `The state has no table '${name}'. See the query 'machine'`)
-  if (index !== undefined && !listIndexes(table).includes(index))
+  }
+  if (index !== undefined && !listIndexes(table).includes(index)) {
     throw new RequestError(
       404,
       'not-found',
       `The table '${name}' has no index '${index}'. See the query 'machine'`,
     )
+  }
   return table as AnyTable
 }

@@ -87,8 +87,9 @@ async function expectHealth(hosts: Hosts): Promise<void> {
   const replicas = hosts.nodeids.map((nodeid) => hosts.replica(nodeid))
   await Promise.all(replicas.map((replica) => replica.ready({ deadlineMs: hangMs })))
   // The autopilot of a service does this.
-  if (hosts.policy === 'majority')
+  if (hosts.policy === 'majority') {
     await hosts.replica(1).admin.changeVoters({ add: hosts.nodeids, deadlineMs: hangMs })
+  }
   for (const replica of replicas) {
     is(await replica.read(({ value }) => value), hosts.confirmed)
     equal(replica.status.voters.nodeids, hosts.nodeids)
@@ -110,13 +111,15 @@ const sequels: Record<string, (hosts: Hosts) => Promise<number>> = {
     return 1
   },
 }
-for (const departure of departures)
-  for (const nodeid of [1, 2])
+for (const departure of departures) {
+  for (const nodeid of [1, 2]) {
     sequels[`${departure}(1), and node ${nodeid} boots`] = async (hosts) => {
       await hosts[departure](1)
       await hosts.boot(nodeid)
       return nodeid
     }
+  }
+}
 
 /** The operator's options for the absent nodes. */
 const endings = ['they start', 'they return later', 'they are replaced'] as const
@@ -164,7 +167,7 @@ const commands: Record<QuorumPolicy, string[]> = {
 
 const clusters = [[1, 2], ...(process.env['QUORATE_TEST_ALL'] ? [[1, 2, 3]] : [])]
 
-for (const policy of Object.keys(commands) as QuorumPolicy[])
+for (const policy of Object.keys(commands) as QuorumPolicy[]) {
   for (const nodeids of clusters) {
     const group = `${nodeids.length} hosts with ${policy}`
 
@@ -189,18 +192,21 @@ for (const policy of Object.keys(commands) as QuorumPolicy[])
       await waitUntil(() => replica.status.upToDate.length === nodeids.length, 'all acks')
       const { generation } = replica.status
       const others = nodeids.filter((nodeid) => nodeid !== 2)
-      for (const missing of [undefined, [1], others])
-        for (const voters of [undefined, [2], nodeids])
+      for (const missing of [undefined, [1], others]) {
+        for (const voters of [undefined, [2], nodeids]) {
           for (const logOf of [undefined, 2]) {
             const result = await force(replica, { missing, voters, logOf }, hangMs).catch(toRejection)
             ok(result instanceof RequestError, JSON.stringify({ missing, voters, logOf }))
             is(result.message.includes('quorate members'), policy === 'majority')
           }
+        }
+      }
       is(replica.status.generation, generation)
       await forceAsAdvised(replica, { missing: others, voters: [2] })
       equal(replica.status.voters.nodeids, [2])
     })
   }
+}
 
 test('with votequorum, an order that drops a lost voter is replaced by one that keeps it', async () => {
   await using hosts = await Hosts.start('votequorum', [1, 2])
@@ -218,7 +224,7 @@ function forceVoters(replica: Counter, hint = ''): Promise<void> {
   return forceAsAdvised(replica, { voters: voters.split(',').map(Number) })
 }
 
-for (const isBack of [true, false])
+for (const isBack of [true, false]) {
   test(`with votequorum, the advice gives a node its vote back, ${isBack ? 'after' : 'before'} it returns`, async () => {
     await using hosts = await Hosts.start('votequorum', [1, 2])
     const replica = hosts.replica(1)
@@ -233,6 +239,7 @@ for (const isBack of [true, false])
     if (!isBack) await hosts.boot(2)
     await expectHealth(hosts)
   })
+}
 
 test('with votequorum, the advice removes a voter that the configuration no longer lists', async () => {
   await using hosts = await Hosts.start('votequorum', [1, 2, 3])
@@ -246,7 +253,7 @@ test('with votequorum, the advice removes a voter that the configuration no long
   equal([replica.status.voters.nodeids, findProblems()], [[1, 2], []])
 })
 
-for (const policy of Object.keys(commands) as QuorumPolicy[])
+for (const policy of Object.keys(commands) as QuorumPolicy[]) {
   test(`with ${policy}, the nodes log exactly the hand-overs that happen`, async () => {
     await using hosts = await Hosts.start(policy, [1, 2])
     const lines: string[] = []
@@ -265,5 +272,6 @@ for (const policy of Object.keys(commands) as QuorumPolicy[])
     const expected = [`1: ${handOver}`, '1: Node 2 has caught up, and votes again', `2: ${handOver}`]
     equal(lines.sort(), policy === 'majority' ? [] : expected.sort())
   })
+}
 
 test.run()

@@ -108,8 +108,9 @@ export class Autopilot {
     // pcs and pvecm give the id of a deleted node to the next new one.
     const keepListed = (removed: readonly number[]): number[] =>
       removed.filter((each) => listed.includes(each))
-    if (listRemoved(replica).some((nodeid) => !listed.includes(nodeid)))
+    if (listRemoved(replica).some((nodeid) => !listed.includes(nodeid))) {
       return updateRemoved(replica, keepListed, deadlineMs)
+    }
     if (change === null) return this.#endDrains(listed)
     const { add, remove, reason } = change
     const to = [...voters.filter((nodeid) => !remove.includes(nodeid)), ...add].sort((a, b) => a - b)
@@ -125,8 +126,9 @@ export class Autopilot {
     const { replica } = this.#options
     const { drains, members } = replica.status
     const remaining = [...listed, ...members.map(({ nodeid }) => nodeid)]
-    for (const { nodeid } of drains)
+    for (const { nodeid } of drains) {
       if (!remaining.includes(nodeid)) await replica.admin.resume({ nodeid, deadlineMs })
+    }
   }
 
   #report(error: Error): void {

@@ -46,26 +46,30 @@ export async function reportFenced(
   deadlineMs: number,
 ): Promise<FencingOutcome> {
   const { voters, members, primary: wasWorking } = replica.status
-  if (voters.policy !== 'votequorum')
+  if (voters.policy !== 'votequorum') {
     throw new RequestError(
       409,
       'wrong-policy',
       'This group has the policy majority, and needs no reports of fencing',
     )
-  if (!voters.nodeids.includes(node))
+  }
+  if (!voters.nodeids.includes(node)) {
     throw new RequestError(
       409,
       'no-voter',
       `Node ${node} does not vote. The voters are ${voters.nodeids.join(', ')}`,
     )
-  if (atMs > Date.now())
+  }
+  if (atMs > Date.now()) {
     throw new RequestError(400, 'bad-request', 'The time of the fencing lies in the future')
-  if (members.some(({ nodeid }) => nodeid === node))
+  }
+  if (members.some(({ nodeid }) => nodeid === node)) {
     throw new RequestError(
       409,
       'in-view',
       `Node ${node} is a member. Either it runs, or Corosync has not excluded it yet`,
     )
+  }
   let isRejected = false
   const stopListening = replica.on('warning', ({ notice }) => {
     isRejected ||= notice === 'fencing-rejected'
@@ -76,18 +80,20 @@ export async function reportFenced(
   } finally {
     stopListening()
   }
-  if (isRejected)
+  if (isRejected) {
     throw new RequestError(
       409,
       'outdated',
       `The report is ignored, because node ${node} may have started again since this fencing`,
     )
+  }
   const status = await awaitOutcome(replica, node, deadlineMs)
   if (status.primary) return { wasWorking, obstacle: null }
   const obstacle = describeFinding(explainOutage(status))
   const data = evidenceOf(status)?.data
-  if (data === 'unknown' || data === 'behind')
+  if (data === 'unknown' || data === 'behind') {
     throw new RequestError(409, 'no-witness', `No report of fencing can help. ${obstacle}`)
+  }
   return { wasWorking, obstacle }
 }
 

@@ -62,7 +62,7 @@ for (const [given, why] of [
   [{ missing: [2] }, /not listed: 3/],
   [{ missing: [2, 3] }, /would vote \(1, 2, 3\) must be in the view/],
   [{ missing: [2, 3], voters: [1, 2] }, /would vote \(1, 2\) must be in the view/],
-] as const)
+] as const) {
   test(`the order ${JSON.stringify(given)} is refused at once, and the error contains an order that works`, async (context) => {
     const error = await rejection(context, given)
     equal([error?.status, error?.code], [409, 'no-quorum'])
@@ -71,6 +71,7 @@ for (const [given, why] of [
     is(await rejection(context, details.order), null)
     is(context.survivor.status.primary, true)
   })
+}
 
 test('an order is refused while the group has a majority', async (context) => {
   await rejection(context, { missing: [2, 3], voters: [1] })

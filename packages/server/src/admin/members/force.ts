@@ -123,17 +123,19 @@ function checkOrder(order: Order, status: ReplicaStatus): void {
     return
   }
   const working = upToDate.filter((nodeid) => !order.missing?.includes(nodeid))
-  if (primary && voters.policy === 'majority' && isQuorum(voters, working))
+  if (primary && voters.policy === 'majority' && isQuorum(voters, working)) {
     throw new RequestError(409, 'rejected', needless())
+  }
   const { why, better } = completeOrder(order, status)
   if (primary && !order.yes) throw unconfirmed(describeRisks(better, status), { ...better, yes: true })
   const dropped = listDropped(order, status)
-  if (dropped.length > 0 && !order.yes)
+  if (dropped.length > 0 && !order.yes) {
     throw unconfirmed(
       `with the policy votequorum, ${nameNodes(dropped)} would lose the vote for good. If you want that, add --yes. ` +
         'A missing node can keep its vote, and use it when it returns. To continue that way, give the following order',
       { ...better, voters: undefined },
     )
+  }
   if (why !== null) throw impossible(`${why}. ${primary ? 'Give the following order' : instead}`, better)
 }
 
@@ -146,16 +148,18 @@ function checkChoice(
   status: ReplicaStatus,
   conflict: Extract<Obstacle, { reason: 'siblings' }>,
 ): void {
-  if (order.logOf !== status.self.nodeid)
+  if (order.logOf !== status.self.nodeid) {
     throw new RequestError(409, 'siblings', `Nothing is forced: ${describeObstacle(conflict)}`)
+  }
   const { why, better } = completeOrder(order, status)
   if (why !== null) throw impossible(`${why}. ${instead}`, better)
   const others = conflict.sides.filter((side) => !side.includes(status.self.nodeid)).flat()
-  if (!order.yes)
+  if (!order.yes) {
     throw unconfirmed(
       `the group would lose all changes that were confirmed only on ${nameNodes(others)}. If you want that, give the following order`,
       { ...order, yes: true },
     )
+  }
 }
 
 const impossible = (why: string, order: Order): RequestError =>
@@ -178,8 +182,9 @@ function completeOrder(
   // With `votequorum`, a commit needs only the voters that take part.
   const isMinority = voters.policy === 'majority' && present.length > 0 && present.length * 2 <= voting.length
   const better = { ...order, missing: [...missing, ...unnamed], voters: isMinority ? present : order.voters }
-  if (unnamed.length > 0 && logOf === undefined)
+  if (unnamed.length > 0 && logOf === undefined) {
     return { why: `the order does not list all missing nodes (not listed: ${unnamed.join(', ')})`, better }
+  }
   const why = `a majority of the nodes that would vote (${voting.join(', ')}) must be in the view`
   return { why: isMinority ? why : null, better }
 }
@@ -264,8 +269,9 @@ async function firstOutcome(
       replica.admin.force(order)
     })
   } catch (error) {
-    if (error instanceof QuorateError && error.code === 'BadOption')
+    if (error instanceof QuorateError && error.code === 'BadOption') {
       throw new RequestError(400, 'bad-request', error.message)
+    }
     throw error
   } finally {
     for (const end of ends) end()

@@ -114,8 +114,9 @@ export class OtherGroups {
     } else if (event.type === 'message') {
       const { data } = announcement.safeParse(parseJson(new TextDecoder().decode(event.bytes)))
       const member = formatMember(event.from)
-      if (data !== undefined && this.#members.has(member))
+      if (data !== undefined && this.#members.has(member)) {
         this.#members.set(member, { node: event.from.nodeid, ...data })
+      }
     }
   }
 }

@@ -40,19 +40,21 @@ export async function checkOtherNodes(node: ServiceNode, endpoint: Endpoint): Pr
   )
   const probes = await Promise.all(others.map((each) => probeNode(node, endpoint, each)))
   const working = probes.find(({ state }) => state === 'majority')
-  if (working !== undefined)
+  if (working !== undefined) {
     throw new RequestError(
       409,
       'majority-elsewhere',
       `Nothing is forced: node ${working.nodeid} is part of a majority (${working.evidence}), so the group works without this node. See "${cliName()} status" there. --split would create a second group`,
     )
+  }
   const unverified = probes.find(({ state }) => state === 'unverified')
-  if (unverified !== undefined)
+  if (unverified !== undefined) {
     throw new RequestError(
       409,
       'node-unverified',
       `Nothing is forced: node ${unverified.nodeid} responds, but cannot be verified (${unverified.evidence}). It may have a majority: see "${cliName()} status" there. Stop that node, or let this host trust its CA. --split skips this check`,
     )
+  }
   const note = endpoint.isSecure
     ? ''
     : ' Without TLS, a running node usually accepts no requests from other hosts.'
@@ -89,12 +91,13 @@ async function probeUrl(nodeid: number, url: string, ca: string | undefined): Pr
   const node = new Node(url, { ca })
   const response = await node.attempt({ method: 'GET', path: '/healthz', responseTimeoutMs })
   node.close()
-  if (response instanceof NoResponse)
+  if (response instanceof NoResponse) {
     return {
       nodeid,
       state: response.isAccepted ? 'unverified' : 'unreachable',
       evidence: `${url}: ${response.message}`,
     }
+  }
   if (response.status === 200) return { nodeid, state: 'majority', evidence: url }
   // An error alone proves nothing: the majority may be slow, or a proxy may have led to another node.
   const { details, message } = errorOf(response)

@@ -25,8 +25,9 @@ function describe(nodes: readonly Kind[]): Situation {
 function* combine(count: number, from: number = 0): Iterable<Kind[]> {
   yield []
   if (count === 0) return
-  for (const [place, kind] of kinds.entries())
+  for (const [place, kind] of kinds.entries()) {
     if (place >= from) for (const rest of combine(count - 1, place)) yield [kind, ...rest]
+  }
 }
 
 /** Counts how many voters can fail, one after the other, before the majority is lost. */
@@ -56,8 +57,8 @@ function settle(first: Situation, settings: VoterSettings): Situation[] {
 
 test('no change loses the majority, exceeds the limit, or survives fewer failures unless the list has shrunk', () => {
   let changes = 0
-  for (const situation of [...combine(7)].map(describe).filter((each) => countSurvived(each) >= 0))
-    for (const followNodeList of [true, false])
+  for (const situation of [...combine(7)].map(describe).filter((each) => countSurvived(each) >= 0)) {
+    for (const followNodeList of [true, false]) {
       for (const max of [1, 3, 5]) {
         const steps = settle(situation, { ...defaults, followNodeList, max })
         for (const [place, after] of steps.slice(1).entries()) {
@@ -72,6 +73,8 @@ test('no change loses the majority, exceeds the limit, or survives fewer failure
           changes++
         }
       }
+    }
+  }
   ok(changes > 1_000)
 })
 
@@ -92,8 +95,9 @@ test('the group ends with the voters that the documentation promises', () => {
     [[...working(4), 'unlisted away', 'standby'], '1,2,3,4,6'],
     [['working', 'away', 'unlisted working'], '1,2,3'],
   ]
-  for (const [nodes, voters, settings] of cases)
+  for (const [nodes, voters, settings] of cases) {
     equal(`${settle(describe(nodes), { ...defaults, ...settings }).at(-1)?.voters}`, voters, `${nodes}`)
+  }
 })
 
 test.run()

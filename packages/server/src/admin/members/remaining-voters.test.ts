@@ -25,10 +25,11 @@ for (const [policy, nodeids, next, second, away] of [
   ['majority', [1], null, 'ready', []],
   ['votequorum', [1, 2], null, 'ready', undefined],
   ['votequorum', [1, 2], null, 'behind', [2]],
-] as const)
+] as const) {
   test(`${policy} of ${nodeids}${next ? ` and ${next}` : ''} with node 2 ${second} ${away ? 'needs' : 'can spare'} node 1`, () => {
     const nodes = [1, 2, 3, 4, 5].map((node) => ({ node, ...reports[node === 2 ? second : 'ready'] }))
     equal(findDependence({ group: 'mail', voters: { policy, nodeids, next }, nodes }, 1)?.away, away)
   })
+}
 
 test.run()

@@ -50,8 +50,9 @@ export function monitoringRoutes(app: Routes, node: ServiceNode, collectMetrics:
     () => {
       const { catchingUp, drainingUntil } = replica.status
       if (!node.hasMajority) throw new RequestError(503, 'not-ready', whyNot(replica.status)[1])
-      if (catchingUp !== null)
+      if (catchingUp !== null) {
         throw new RequestError(503, 'not-ready', 'This node is still fetching missing entries')
+      }
       if (drainingUntil !== null) throw new RequestError(503, 'draining', 'This node is draining')
       return { ready: true as const }
     },

@@ -115,8 +115,9 @@ function measureProblems(registry: Registry, listProblems: () => readonly Proble
     registers: [registry],
     collect() {
       this.reset()
-      for (const { code, isCritical, node } of listProblems())
+      for (const { code, isCritical, node } of listProblems()) {
         this.inc({ code, critical: `${isCritical}`, node: node ?? '' })
+      }
     },
   })
 }

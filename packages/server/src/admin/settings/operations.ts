@@ -118,8 +118,9 @@ function changeSetting(
   call: Call,
 ): Promise<Setting> {
   const { node, identity } = call
-  if (meant === undefined || meant === node.nodeid)
+  if (meant === undefined || meant === node.nodeid) {
     return node.settings.change(name, value, identity.name, once(call))
+  }
   // A client that fails over, or a load balancer, can deliver a request to any node.
   const message = `This change is for node ${meant}, but node ${node.nodeid} received it. Send it to node ${meant}`
   throw new RequestError(409, 'wrong-node', message)

@@ -46,8 +46,9 @@ export const onlySettings = (replica: Replica): TunableReplica => ({
     tune(changes) {
       for (const kind of boundKinds) {
         const names = Object.keys(descriptions[kind])
-        if (Object.keys(changes[kind] ?? {}).some((name) => !names.includes(name)))
+        if (Object.keys(changes[kind] ?? {}).some((name) => !names.includes(name))) {
           throw new Error(`There is no such setting. The ${kind} are ${names.join(', ')}`)
+        }
       }
       replica.admin.tune(changes)
     },

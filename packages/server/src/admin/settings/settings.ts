@@ -192,8 +192,9 @@ export class Settings {
     const twice = section.list().find(({ name }) => rivals.some(([other]) => other.find(name)))
     this.#owners.set(section, owner)
     owner?.defer(() => this.#owners.delete(section) && section.close())
-    if (twice !== undefined)
+    if (twice !== undefined) {
       throw new TypeError(`The setting '${twice.name}' is declared twice. Rename one of them`)
+    }
   }
 
   #findSection(name: string): Section {
@@ -225,8 +226,11 @@ export class Settings {
     for (const problem of this.#recorded) {
       // The sections learn of a deletion one after the other, and each may give another reason until then.
       const isDeleted = this.#host.map.get(problem.key) === undefined
-      if (before.some((other) => (isDeleted ? other.key === problem.key : isDeepStrictEqual(other, problem))))
+      if (
+        before.some((other) => (isDeleted ? other.key === problem.key : isDeepStrictEqual(other, problem)))
+      ) {
         continue
+      }
       const message = `A value in this node's map is rejected: ${describeProblems([problem])}`
       this.#host.record('warn', message, { key: problem.key })
     }

@@ -18,7 +18,7 @@ const machine = defineMachine({
   reducers: { add: (state) => ++state.count },
 })
 
-for (const policy of ['majority', 'votequorum'] as const)
+for (const policy of ['majority', 'votequorum'] as const) {
   test(`with ${policy}, a node reports its archive until its data directory is emptied`, async () => {
     const folder = temporaryFolder('archives')
     const voters = [1, 2]
@@ -59,5 +59,6 @@ for (const policy of ['majority', 'votequorum'] as const)
     await waitUntil(() => !first.isArchived())
     is(second.isArchived(), false)
   })
+}
 
 test.run()

@@ -21,8 +21,9 @@ export class Load {
 
   /** Latency in the latest second with commands from this node; `null` if there were none for ten seconds. */
   get latencyMs(): { p50: number; p99: number } | null {
-    for (const { p50, p99 } of this.samples.slice(-10).reverse())
+    for (const { p50, p99 } of this.samples.slice(-10).reverse()) {
       if (p50 !== null && p99 !== null) return { p50, p99 }
+    }
     return null
   }
 

@@ -42,8 +42,9 @@ function checkMemory({ bytes, bytesMax }: StateMemory): FoundProblem[] {
   const size = `The replicated state takes ${formatBytes(bytes)} of ${formatBytes(bytesMax)}`
   const hint =
     'Delete data, or restart each voter with a larger heap (NODE_OPTIONS=--max-old-space-size=MB). See the setting limits.stateBytesMax'
-  if (bytes >= bytesMax)
+  if (bytes >= bytesMax) {
     return [{ code: 'memory-full', message: `${size}. Commands that add data are rejected`, hint }]
+  }
   const message =
     bytes < userShare * bytesMax ? size : `${size}. Only the group's own identities can add data`
   return [{ code: 'memory-nearly-full', message, hint }]

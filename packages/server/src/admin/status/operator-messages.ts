@@ -19,24 +19,27 @@ export const describeFinding = ({ message, hint }: Finding): string => `${messag
  */
 export function explainOutage(status: ReplicaStatus): Finding {
   const { ended, primary, members, catchingUp } = status
-  if (ended !== null)
+  if (ended !== null) {
     return {
       code: ended.code,
       message: `This replica has stopped: ${ended.message}`,
       hint: 'Restart the service',
     }
-  if (primary)
+  }
+  if (primary) {
     return {
       code: 'no-response',
       message: 'This replica is part of a majority, but gets no response from it',
       hint: 'Wait: either a node has just died, which Corosync notices after its token timeout, or the group is overloaded. If this lasts, check whether Corosync hangs on this host',
     }
-  if (members.length === 0)
+  }
+  if (members.length === 0) {
     return {
       code: 'corosync-down',
       message: 'Corosync is down on this host',
       hint: 'Start it: systemctl start corosync',
     }
+  }
   if (catchingUp !== null) {
     const { from, to, bytes, donor } = catchingUp
     const progress = donor === null ? '' : `, and has received ${formatBytes(bytes)} from node ${donor}`

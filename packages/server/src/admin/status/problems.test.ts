@@ -69,8 +69,9 @@ test('a flood of one kind of events is bounded, and pushes out no other kind', (
   const timeline = new Timeline(null)
   timeline.close()
   timeline.record({ kind: 'ring', level: 'info', message: 'first' })
-  for (let count = 0; count < 10_000; count++)
+  for (let count = 0; count < 10_000; count++) {
     timeline.record({ kind: 'run', level: 'warn', message: 'x'.repeat(5_000) })
+  }
   const [first, ...runs] = timeline.since(0)
   equal([first?.message, runs.length, runs.at(-1)?.id, runs[0]?.message.length], ['first', 100, 101, 1_001])
 })

@@ -78,9 +78,11 @@ export class Problems {
       this.#known.set(key, { problem: checks < checksMin ? problem : first, checks: checks + 1 })
       if (checks + 1 === checksMin) this.#record('warn', describeFinding(problem), problem)
     }
-    for (const [key, { problem, checks }] of before)
-      if (checks >= checksMin && !this.#known.has(key))
+    for (const [key, { problem, checks }] of before) {
+      if (checks >= checksMin && !this.#known.has(key)) {
         this.#record('info', `Resolved: ${problem.message}`, problem)
+      }
+    }
   }
 
   #record(level: 'info' | 'warn', message: string, { code, node, subject }: Problem): void {

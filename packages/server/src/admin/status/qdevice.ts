@@ -25,8 +25,9 @@ export function followQdevice(check: () => boolean): void {
 export function describeWithQdevice(obstacle: Obstacle): string | null {
   if (obstacle.reason !== 'no-quorum' || !hasQdevice()) return null
   const [other] = obstacle.missing
-  if (other === undefined)
+  if (other === undefined) {
     return `Corosync has no quorum, although all voters are present: restore the qdevice, or stop waiting for it with \`${cancelWait}\``
+  }
   if (obstacle.evidence?.data !== 'complete') return null
   return (
     `this node has all data, but Corosync has no quorum without node ${other}: start it, or restore the network. ` +

@@ -80,12 +80,15 @@ function followViews(replica: Replica): (view: ReplicaEventMap['view']) => Itera
     }
     const start = before.ring === '' ? "This node is in Corosync's" : 'Corosync has formed'
     // Corosync calls this a change of the totem configuration.
-    if (ring !== before.ring)
+    if (ring !== before.ring) {
       yield info('ring', `${start} ring ${ring} of ${nameNodes(nodeids)}`, { ring, nodeids })
+    }
     // The members of the first view have not joined: this node has.
-    for (const { nodeid: node, pid } of before.members.length === 0 ? [] : members)
-      if (!before.members.some((each) => each.nodeid === node && each.pid === pid))
+    for (const { nodeid: node, pid } of before.members.length === 0 ? [] : members) {
+      if (!before.members.some((each) => each.nodeid === node && each.pid === pid)) {
         yield info('ring', `Node ${node} has joined the group`, { node })
+      }
+    }
   }
 }
 
@@ -112,8 +115,9 @@ function followHandOvers(replica: Replica, record: (event: NewEvent) => void): v
       const message = `Node ${node} has handed over to ${nameNodes(voting)}. From now on, the newest data is there`
       record(info('voters', message, { node, voting }))
     }
-    for (const node of voting.filter((each) => before?.voting.includes(each) === false))
+    for (const node of voting.filter((each) => before?.voting.includes(each) === false)) {
       record(info('voters', `Node ${node} has caught up, and votes again`, { node, voting }))
+    }
   })
 }
 

@@ -77,8 +77,9 @@ test('damaged and foreign messages are ignored', async (context) => {
   ].map((values) => JSON.stringify({ ...report, name: 'wrong', ...values }))
   const wrong = ['', '{', 'null', '{}', '\xff', ...unusable]
   const stranger = await context.network.node(2).join('demo.status', () => {})
-  for (const message of [JSON.stringify(report), ...wrong])
+  for (const message of [JSON.stringify(report), ...wrong]) {
     await waitUntil(() => stranger.send(Buffer.from(message, 'latin1')))
+  }
   // The report of node 3 arrives after all these messages.
   const last = await join(context.network, 3)
   await waitUntil(() => known(context)[2]?.name === 'host 3')

@@ -116,12 +116,13 @@ export class RingHealth {
     const symptom = `Corosync keeps forming new rings, ${isSilent ? 'or hangs on this host' : 'which stalls the group'}`
     const lookElsewhere = `"${cliName()} status" on ${reachable.length === 0 ? 'the other hosts' : nameNodes(reachable)}`
     const [peer] = unreachable
-    if (peer === undefined)
+    if (peer === undefined) {
       return {
         code,
         message: `${symptom}. Two other hosts may be unable to reach each other`,
         hint: `Run ${lookElsewhere}, which names a broken link. If there is none, ${isSilent ? `${hungCorosyncHint} here` : 'look for packet loss, or a host that pauses'}. ${mtuHint}`,
       }
+    }
     // Both ends of a pair must name the same host, or two operators would stop both. An end that misses several hosts
     // is the likely cause.
     const toStop = unreachable.length > 1 ? this.#self : Math.max(peer, this.#self)

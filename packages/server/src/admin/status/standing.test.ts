@@ -26,9 +26,11 @@ test('a node reports a rival history, whether it serves or not', () => {
   for (const conflict of [
     { reason: 'siblings', sides: [[1], [2]] },
     { reason: 'strangers', nodeids: [2], data: 'both' },
-  ] as const)
-    for (const primary of [true, false])
+  ] as const) {
+    for (const primary of [true, false]) {
       is(sumUp([...findNodeProblems({ ...healthy, primary, conflict })], []).code, conflict.reason)
+    }
+  }
 })
 
 test('a node that otherwise works reports a slow disk, a hanging consumer and a wrong state', () => {
@@ -168,8 +170,9 @@ test('a missing direct connection is a problem only if it lasts, and the node is
   const blocked = new BlockedNodes()
   const nodes = [nodeOf(1), nodeOf(2), nodeOf(3, { state: 'silent' })]
   const check = (times: number, nodeids: number[]): string => {
-    for (let i = 0; i < times; i++)
+    for (let i = 0; i < times; i++) {
       blocked.check({ unconnected: nodeids.map((nodeid) => ({ nodeid, pid: 1 })) }, nodes)
+    }
     return blocked.problems.map(({ message }) => message).join()
   }
   is(check(15, [2, 3]), '')

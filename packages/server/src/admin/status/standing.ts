@@ -31,24 +31,28 @@ export function* findNodeProblems(status: ReplicaStatus): Iterable<Problem> {
   const { self, stored, primary, ended, divergences, slowConsumers, hasWrongClock } = status
   const own = (code: string, message: string, hint: string): Problem =>
     critical(self.nodeid, { code, message, hint })
-  if (ended === null && stored !== null && stored.waitingMs > lagMs)
+  if (ended === null && stored !== null && stored.waitingMs > lagMs) {
     yield own('slow-disk', `A write has waited for the disk for ${formatSeconds(stored.waitingMs)}`, diskHint)
+  }
   if (!primary || ended !== null) yield critical(self.nodeid, explainOutage(status))
-  else if (status.conflict !== null)
+  else if (status.conflict !== null) {
     yield critical(self.nodeid, explainObstacle(status.conflict, 'This node serves one of several histories'))
-  for (const { pid, name } of slowConsumers.slice(0, 1))
+  }
+  for (const { pid, name } of slowConsumers.slice(0, 1)) {
     yield own(
       'slow-consumer',
       `Process ${pid} (${name}) does not read its messages, which fill the RAM of this node`,
       'Stop it',
     )
-  if (divergences > 0)
+  }
+  if (divergences > 0) {
     yield own(
       'diverged',
       `The state has differed from that of the majority, and was replaced. Number of times since the service started: ${divergences}`,
       'Look for a bug in the application, and restart the service',
     )
-  if (status.hasDisputedClock)
+  }
+  if (status.hasDisputedClock) {
     yield {
       ...own(
         'clocks-disagree',
@@ -57,6 +61,7 @@ export function* findNodeProblems(status: ReplicaStatus): Iterable<Problem> {
       ),
       isCritical: false,
     }
+  }
   if (!hasWrongClock) return
   const hint = 'Synchronize it with NTP. If it is right, correct the clocks of the other hosts'
   yield {

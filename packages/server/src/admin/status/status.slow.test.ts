@@ -41,8 +41,9 @@ test('each node describes all nodes', async ({ group }) => {
     const status = await waitForValue(() => statusOf({ app }), isFine)
     equal([status.node, status.group, status.services], [service.nodeid, 'dev', ['counter']])
     equal([status.quorum, status.voters.nodeids, status.ring?.nodeids], [true, [1, 2, 3], [1, 2, 3]])
-    for (const { node, url, reaches, state, role } of status.nodes)
+    for (const { node, url, reaches, state, role } of status.nodes) {
       equal([url, reaches, state, role], [group.url(node), [1, 2, 3], 'ready', 'voter'])
+    }
   }
 })
 

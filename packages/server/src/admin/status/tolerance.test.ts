@@ -12,7 +12,7 @@ for (const [policy, voters, hosts, setting, expected] of [
   ['votequorum', 2, 2, 'two_node', ''],
   ['votequorum', 2, 2, 'defaults', 'no-tolerance'],
   ['votequorum', 2, 3, 'defaults', 'fixed-voters'],
-] as const)
+] as const) {
   test(`${voters} of ${hosts} hosts vote by ${policy}, with ${setting}: ${expected || 'no problem'}`, () => {
     const listed = [1, 2, 3, 4].slice(0, hosts)
     const device = { model: setting === 'qdevice' ? 'net' : undefined, votes: undefined }
@@ -20,5 +20,6 @@ for (const [policy, voters, hosts, setting, expected] of [
     const found = findToleranceProblems({ nodeids: listed.slice(0, voters), policy }, listed, settings)
     is(`${[...found].map(({ code }) => code)}`, expected)
   })
+}
 
 test.run()

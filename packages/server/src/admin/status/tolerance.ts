@@ -15,16 +15,17 @@ export function* findToleranceProblems(
   { twoNode, device }: Pick<QuorumSettings, 'twoNode' | 'device'>,
 ): Iterable<Finding> {
   const others = listed.filter((nodeid) => !voters.includes(nodeid))
-  if (policy === 'votequorum' && others.length > 0)
+  if (policy === 'votequorum' && others.length > 0) {
     yield {
       code: 'fixed-voters',
       message: `A group with the policy votequorum keeps its voters, so ${nameNodes(others)} cannot vote`,
       // Two hosts would survive no failure with the policy majority. More hosts then need no fencing.
       hint: `To let all hosts vote, ${listed.length > 2 ? restoreWith('majority') : forceVotersHint(listed)}`,
     }
+  }
   if (listed.length < 2 || voters.length > 2) return
   const hasTieBreaker = twoNode === true || device.model !== undefined
-  if (policy === 'majority')
+  if (policy === 'majority') {
     yield {
       code: 'no-tolerance',
       message: `The group survives no failure of a voter, because the policy majority needs ${nameNodes(voters)}${hasTieBreaker ? '. Neither two_node nor a qdevice changes this' : ''}`,
@@ -33,10 +34,11 @@ export function* findToleranceProblems(
           ? `Let three nodes vote: see "${cliName()} members"`
           : `Add a third host. Or, if Pacemaker fences the hosts, ${restoreWith('votequorum')}`,
     }
-  else if (listed.length === 2 && !hasTieBreaker)
+  } else if (listed.length === 2 && !hasTieBreaker) {
     yield {
       code: 'no-tolerance',
       message: 'The group may survive no failure, because corosync.conf has neither two_node nor a qdevice',
       hint: 'Set "two_node: 1" in the section "quorum" on both hosts, and run "corosync-cfgtool -R"',
     }
+  }
 }

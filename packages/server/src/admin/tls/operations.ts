@@ -55,10 +55,11 @@ export const tlsCommands = (prefixKinds: readonly string[]) => ({
       await node.barrier()
       const { cert } = await ensureCa(node.replica, once(call))
       await endpoint.update()
-      if (endpoint.problem !== null)
+      if (endpoint.problem !== null) {
         throw new RequestError(409, 'port-closed', `TLS is enabled. ${endpoint.problem}`, {
           details: { outcome: 'unknown' },
         })
+      }
       return { ca: cert, url: endpoint.advertisedUrl, hasOwnCertificate: endpoint.hasOwnCertificate }
     },
   }),
@@ -107,8 +108,9 @@ function parsePublicKey(pem: string): KeyObject {
   const deny = (why: string): RequestError =>
     new RequestError(400, 'bad-request', `publicKey must be a public key of ECDSA P-256 in PEM, but ${why}`)
   // Node.js would also accept a private key, and derive the public one.
-  if (!pem.startsWith('-----BEGIN PUBLIC KEY-----'))
+  if (!pem.startsWith('-----BEGIN PUBLIC KEY-----')) {
     throw deny('it does not start with -----BEGIN PUBLIC KEY-----')
+  }
   let key: KeyObject
   try {
     key = createPublicKey(pem)

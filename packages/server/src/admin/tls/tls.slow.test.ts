@@ -185,8 +185,9 @@ test('not even the key of the authority makes a client certificate', async () =>
   const keys = generateKeyPairSync('ec', { namedCurve: 'P-256' })
   const key = `${keys.privateKey.export({ type: 'pkcs8', format: 'pem' })}`
   const forged = { cert: await certifyClient(issuer, 'root', keys.publicKey, null), key }
-  for (const pair of [{}, forged, issuer, await certifyNode(issuer, 1, ['localhost'])])
+  for (const pair of [{}, forged, issuer, await certifyNode(issuer, 1, ['localhost'])]) {
     is((await identify(pair))[0], 401)
+  }
 })
 
 test('a foreign web page cannot use the certificate that a browser sends by itself', async () => {
@@ -218,13 +219,16 @@ test('no answer and no line of the log contains a private key, a token or its ha
     (path) => !/^\/(watches|commands|backup)/.test(path),
   )
   const texts = [logged]
-  for (const path of paths)
+  for (const path of paths) {
     texts.push(await (await send(path.startsWith('/queries') ? 'POST' : 'GET', path)).text())
-  for (let index = 1; index <= replica.history.last; index++)
+  }
+  for (let index = 1; index <= replica.history.last; index++) {
     texts.push(await (await send('POST', '/queries/admin/logState', { index })).text())
+  }
   ok(paths.includes('/queries/admin/log') && logged.includes('enableTls'))
-  for (const secret of ['PRIVATE KEY', ...lines, operator, hashToken(operator)])
+  for (const secret of ['PRIVATE KEY', ...lines, operator, hashToken(operator)]) {
     not.match(texts.join(), secret)
+  }
 })
 
 test('after the authority is replaced, clients need its new certificate, and keep their own', async () => {
@@ -321,8 +325,9 @@ alone('it stays closed if the operator has chosen its address, or if it needs no
 
 alone('an insecure node lets nobody enable TLS without a token', async () => {
   const { send } = await open({ insecure: true })
-  for (const name of ['enableTls', 'disableTls'])
+  for (const name of ['enableTls', 'disableTls']) {
     match(await (await send('POST', `/commands/admin/${name}`)).text(), 'identity-needed')
+  }
 })
 
 alone(

@@ -58,8 +58,9 @@ export const delegationCommands = (prefixKinds: readonly string[]) => ({
         urls: each.urls.filter((url) => url.startsWith('https:')),
       }))
       const permissions = call.address === 'socket' ? readPermissions('', fields) : null
-      if (nodes.some(({ urls }) => urls.length > 0))
+      if (nodes.some(({ urls }) => urls.length > 0)) {
         await node.identities.delegate(sha256, permissions, Date.now() + ttlMs)
+      }
       const ca = endpoint.hasOwnCertificate ? null : (findCa(node.replica)?.cert ?? null)
       return { node: node.nodeid, nodes, ca, ttlMs }
     },

@@ -33,8 +33,9 @@ export function findExpiring({ name, credentials }: IdentityInfo): FoundProblem[
   )
   if (last?.expiresAtMs == null) return []
   const { kind, createdAtMs, expiresAtMs } = last
-  if (expiresAtMs - createdAtMs <= dayMs || expiresAtMs < Date.now() || !endsSoon(createdAtMs, expiresAtMs))
+  if (expiresAtMs - createdAtMs <= dayMs || expiresAtMs < Date.now() || !endsSoon(createdAtMs, expiresAtMs)) {
     return []
+  }
   const command = kind === 'token' ? 'token create' : 'tls client'
   return [
     {
@@ -47,21 +48,22 @@ export function findExpiring({ name, credentials }: IdentityInfo): FoundProblem[
 }
 
 function* findTlsProblems({ ownFiles, problem }: Endpoint): Iterable<FoundProblem> {
-  if (problem !== null)
+  if (problem !== null) {
     yield {
       code: 'tls-failed',
       message: problem,
       hint: 'Look for another process that uses the port',
       isCritical: true,
     }
+  }
   if (ownFiles === null) return
   const hint = `Replace the files, and run "systemctl reload ${cliName()}"`
   if (ownFiles.problem !== null) yield { code: 'certificate-rejected', message: ownFiles.problem, hint }
   const { startMs, endMs } = findValidity(`${ownFiles.pair.cert}`)
   const message = `The certificate chain of --tls-cert is valid only from ${formatTime(startMs)} until ${formatTime(endMs)}`
-  if (Date.now() < startMs || Date.now() > endMs)
+  if (Date.now() < startMs || Date.now() > endMs) {
     yield { code: 'certificate-invalid', message: `${message}, so clients reject it`, hint, isCritical: true }
-  else if (endsSoon(startMs, endMs)) yield { code: 'certificate-expiring', message, hint }
+  } else if (endsSoon(startMs, endMs)) yield { code: 'certificate-expiring', message, hint }
 }
 
 /** Returns the period in which all certificates of a chain in PEM are valid. */

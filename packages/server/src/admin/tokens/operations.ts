@@ -82,10 +82,12 @@ type CredentialFields = z.output<z.ZodObject<ReturnType<typeof credentialFields>
  * @throws {RequestError} `bad-request`
  */
 export function readPermissions(name: string, { role, prefixes }: CredentialFields): Permissions | null {
-  if (name === operator.name || name === anybody.name || name.startsWith(delegationPrefix))
+  if (name === operator.name || name === anybody.name || name.startsWith(delegationPrefix)) {
     throw new RequestError(400, 'bad-request', `The name '${name}' is reserved. Choose another one`)
-  if (role === undefined && prefixes !== undefined)
+  }
+  if (role === undefined && prefixes !== undefined) {
     throw new RequestError(400, 'bad-request', 'Prefixes need a role: reader, client or operator')
+  }
   if (role === undefined) return null
   if (prefixes === undefined) return { role, prefixes: null }
   const lists = Object.entries(prefixes).map(

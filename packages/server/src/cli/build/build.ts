@@ -129,11 +129,12 @@ function downloadAddons(manifest: string): Promise<string[]> {
       const folder = resolve('node_modules/.cache/quorate', addon)
       const flags = ['--force', '--prefer-offline', '--ignore-scripts', '--no-audit', '--save']
       // npm writes package.json last, so an interrupted download is repeated.
-      if (!existsSync(join(folder, 'package.json')))
+      if (!existsSync(join(folder, 'package.json'))) {
         await promisify(execFile)('npm', ['install', addon, '--prefix', folder, ...flags]).catch((cause) => {
           const advice = 'The first build needs access to the npm registry'
           throw new Error(`Cannot download ${addon}. ${advice}.\n${cause.message}`, { cause })
         })
+      }
       return join(folder, 'node_modules')
     }),
   )

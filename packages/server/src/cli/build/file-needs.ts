@@ -40,20 +40,23 @@ export function checkFileNeeds(
     const name = dependency ?? path
     if (seen.has(`${name} ${path}`)) return
     seen.add(`${name} ${path}`)
-    if (needs.has(path) && !accepted.includes(name) && !found.has(name))
+    if (needs.has(path) && !accepted.includes(name) && !found.has(name)) {
       found.set(name, `  ${name} uses ${needs.get(path)}${name === path ? '' : `, in ${path}`}`)
+    }
     // Our tests show that Quorate uses its own dependencies without their files.
-    for (const each of inputs[path]?.imports ?? [])
+    for (const each of inputs[path]?.imports ?? []) {
       if (!/^@?quorate(\/|$)/.test(each.original ?? '')) visit(each.path, dependency)
+    }
   }
   visit(entry, undefined)
-  if (found.size > 0)
+  if (found.size > 0) {
     throw new Error(`A build is one file, but this code looks for other files:
 ${[...found.values()].join('\n')}
 Choose one of these ways:
   - Use a package in plain JavaScript, such as bcryptjs for bcrypt. Import your own data as a module or as JSON.
   - If your service uses no feature that needs the files, add: --without-files ${[...found.keys()].join(' ')}
   - Use no build. Install the project on each host, and let your own unit run: node --import tsx ${entry} --storage DIR`)
+  }
 }
 
 /** Returns the first need of each module. esbuild starts a module with a comment that has its path. */

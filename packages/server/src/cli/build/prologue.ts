@@ -35,14 +35,16 @@ Object.assign(import.meta, { __dirname: nowhere, __filename: `${nowhere}/index.j
 // The commands get the application's variables as the unit does. Those of Quorate would configure a node, so they are
 // left out. The name of an installed file starts with that of its service. A copy may have any name.
 const names = [basename(build.path).replace(/\..*/, ''), build.name]
-for (const [name, value] of names.flatMap((each) => Object.entries(readSettings(each))))
+for (const [name, value] of names.flatMap((each) => Object.entries(readSettings(each)))) {
   if (!name.startsWith('QUORATE_')) process.env[name] ??= value
+}
 
 process.on('uncaughtExceptionMonitor', (error) => {
   // Node.js prints the stack next. But that has no priority, and `install` and `doctor` look for the last error.
   if (isJournal()) console.error(`<3>${plain(`${error}`)}`)
-  else if (build.isLoading)
+  else if (build.isLoading) {
     console.error(
       `This build has failed to load. If it lacks a variable, set that in ${locateSettings(build.name)} with the mode 600, and run this as root`,
     )
+  }
 })

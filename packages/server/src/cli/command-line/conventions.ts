@@ -28,12 +28,13 @@ export const findCommand = (parent: AnyCommand, word: string): AnyCommand | unde
  * @param version `undefined` if the application has none. It then gets no command `version`
  */
 export function addConventions(root: AnyCommand, version: string | undefined): void {
-  if (version !== undefined)
+  if (version !== undefined) {
     root
       .version(version, '--version', 'print the version')
       .command('version')
       .description('print the version')
       .action(() => root.configureOutput().writeOut?.(`${version}\n`))
+  }
   addToTree(root)
 }
 

@@ -11,8 +11,9 @@ export function readIgnoredSignals(): readonly NodeJS.Signals[] {
   const traps = process.env['QUORATE_IGNORED_SIGNALS']
   // Programs that this one starts have their own signals.
   delete process.env['QUORATE_IGNORED_SIGNALS']
-  if (traps !== undefined)
+  if (traps !== undefined) {
     return (traps.match(/SIG(HUP|INT|QUIT|TERM|USR1|USR2)\b/g) ?? []) as NodeJS.Signals[]
+  }
   // Without that script, go by what nohup always leaves behind: a process that belongs to a terminal, but neither reads
   // from it nor writes to it.
   return hasTerminal() && ![0, 1, 2].some(isatty) ? ['SIGHUP'] : []

@@ -67,13 +67,14 @@ for (const [name, args, message] of [
   ['a fraction where a whole number is needed', ['ann', '--times', '1.5'], 'It must be a whole number'],
   ['zero where a positive number is needed', ['ann', '--seconds', '0'], 'It must be a number above 0.'],
   ['arguments that the action refuses', ['nobody'], 'This name is reserved.'],
-] as const)
+] as const) {
   test(`${name} leads to exit code 2, and the error points to --help`, async () => {
     const { code, out, err } = await run(...args)
     equal([code, out], [2, ''])
     match(err, message)
     match(err, /See greet --help\.\n$/)
   })
+}
 
 test('a failure leads to exit code 1 and one sentence', async () => {
   const { code, err } = await run('ghost')

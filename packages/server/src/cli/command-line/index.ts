@@ -89,11 +89,12 @@ export async function runCli(
   args: readonly string[],
   { out, err }: CliOutput = standardOutput,
 ): Promise<number> {
-  for (const each of commandsOf(cli))
+  for (const each of commandsOf(cli)) {
     each
       .configureOutput({ writeOut: out, writeErr: err })
       .showHelpAfterError(seeHelp(each))
       .helpCommand(false)
+  }
   let running = cli
   cli.hook('preAction', (_, command) => {
     running = command
@@ -138,8 +139,9 @@ function rejectEmpty(command: AnyCommand): void {
 function rejectOtherEncodings(args: readonly string[]): void {
   const changed = args.find((arg) => arg.includes('\ufffd'))
   const given = '/proc/self/cmdline'
-  if (changed !== undefined && existsSync(given) && !isUtf8(readFileSync(given)))
+  if (changed !== undefined && existsSync(given) && !isUtf8(readFileSync(given))) {
     throw new UsageError(`The argument '${changed}' must be UTF-8 text. Convert it, for example with iconv.`)
+  }
 }
 
 /**

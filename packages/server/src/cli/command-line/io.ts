@@ -68,7 +68,7 @@ export function openProcessIo(): ProcessIo {
   const ignoredSignals = readIgnoredSignals()
   let signalledMs = Number.NEGATIVE_INFINITY
   function catchSignals(): void {
-    for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT', 'SIGUSR1', 'SIGUSR2'] as const)
+    for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT', 'SIGUSR1', 'SIGUSR2'] as const) {
       process.on(name, () => {
         if (ignoredSignals.includes(name) || performance.now() - signalledMs < sameSignalMs) return
         signalledMs = performance.now()
@@ -76,6 +76,7 @@ export function openProcessIo(): ProcessIo {
         if (signal.aborted && name === 'SIGINT' && process.listenerCount(name) === 1) process.exit(128 + 2)
         ending.abort(name)
       })
+    }
   }
 
   async function write(data: string | Uint8Array): Promise<void> {

@@ -53,12 +53,14 @@ export function explainUnavailable(
   { message, outcome, cause }: Error & { readonly outcome?: string | undefined },
   ...advice: readonly string[]
 ): string {
-  if (outcome === 'unknown')
+  if (outcome === 'unknown') {
     return `${message}. If this command changes something, the change may have been applied`
+  }
   // A node has said why it cannot serve the request.
   if (cause !== undefined) return message
-  if (/self.signed certificate|unable to (verify|get)/.test(message))
+  if (/self.signed certificate|unable to (verify|get)/.test(message)) {
     return `${message}. Give the certificate of the CA with --ca. The command "tls ca" prints it on a host of the group`
+  }
   return [message, 'Name the nodes with --url or $QUORATE_URL', ...advice].join('. ')
 }
 
@@ -89,15 +91,17 @@ export type NodeOptions = Pick<ClientOptions, 'urls' | 'token' | 'reloadTls' | '
  */
 export function readNodeOptions(command: AnyCommand): NodeOptions {
   const { url: urls, ca, cert, key, token, tokenFile } = command.opts() as unknown as GivenOptions
-  if (new Set(urls.map((url) => url.startsWith('unix:'))).size > 1)
+  if (new Set(urls.map((url) => url.startsWith('unix:'))).size > 1) {
     throw new UsageError(
       `--url must not mix the operator's socket with HTTP (got ${urls.join(' ')}). Give only one kind.`,
     )
+  }
   const isInFile = tokenFile !== undefined && command.getOptionValueSource('token') !== 'cli'
   const readToken = (): string | undefined => {
     const found = isInFile ? readGivenFile(tokenFile).trim() : token
-    if (found !== undefined && !/^[!-~]+$/.test(found))
+    if (found !== undefined && !/^[!-~]+$/.test(found)) {
       throw new UsageError(`The access token${isInFile ? ` in ${tokenFile}` : ''} must be a single word.`)
+    }
     return found
   }
   const readTls = (): TlsOptions => ({
@@ -134,8 +138,9 @@ function readAgain<Value>(paths: readonly (string | undefined)[], read: () => Va
 
 function readPair(cert: string | undefined, key: string | undefined): Pick<NodeOptions, 'cert' | 'key'> {
   if (cert === undefined && key === undefined) return {}
-  if (cert === undefined || key === undefined)
+  if (cert === undefined || key === undefined) {
     throw new UsageError('--cert and --key must be given together.')
+  }
   const pair = { cert: readGivenFile(cert), key: readGivenFile(key) }
   try {
     if (new X509Certificate(pair.cert).checkPrivateKey(createPrivateKey(pair.key))) return pair
@@ -147,11 +152,13 @@ function readPair(cert: string | undefined, key: string | undefined): Pick<NodeO
 
 function parseUrls(text: string): readonly string[] {
   const urls = text.trim().split(/\s+/)
-  for (const url of urls)
-    if (!/^(https?:\/\/[^/]|unix:\/)/.test(url) || !URL.canParse(url))
+  for (const url of urls) {
+    if (!/^(https?:\/\/[^/]|unix:\/)/.test(url) || !URL.canParse(url)) {
       throw new InvalidArgumentError(
         'It must be a URL such as http://10.0.0.1:8090 or unix:/run/quorate/operator.',
       )
+    }
+  }
   return urls
 }
 

@@ -107,20 +107,22 @@ async function changeSetting(
   { problem }: Shell,
 ): Promise<Setting> {
   const { node, source, key } = await getSetting(nodes, name, true)
-  if (node !== null && nodes.all.length > 1)
+  if (node !== null && nodes.all.length > 1) {
     throw new UsageError(`${name} is a setting of one node. Choose that node with a single --url.`)
+  }
   const { submit } = connectAdmin(nodes)
   const target = { name, node: node ?? undefined }
   const changed = await (value === undefined
     ? submit.unsetSetting(target)
     : submit.setSetting({ ...target, value }))
   // Rule 3 of docs/guides/configuration.md
-  if (source === 'file')
+  if (source === 'file') {
     problem(
       plain(
         `The previous value came from corosync.conf. Edit or delete ${key} there on all hosts, or the next reload undoes this change. Adding or removing a host also causes a reload.`,
       ),
     )
+  }
   return changed
 }
 

@@ -26,9 +26,11 @@ export function eventsCommand(cli: Command, shell: Shell): void {
         async (client) => {
           for await (const event of isFollowing
             ? followEvents(client, shell.signal)
-            : await client.admin.query.timeline())
-            if (kinds.length === 0 || kinds.includes(event.kind))
+            : await client.admin.query.timeline()) {
+            if (kinds.length === 0 || kinds.includes(event.kind)) {
               await shell.out(json ? JSON.stringify(event) : formatEvent(event))
+            }
+          }
         },
         isFollowing && { role: 'reader', prefixes: null },
       ),

@@ -85,8 +85,9 @@ export class Failover implements AsyncDisposable {
 
   async #keepRenewing(firstPauseMs: number): Promise<void> {
     const { signal } = this.#stop
-    for (let pauseMs = firstPauseMs; !signal.aborted; pauseMs = await this.#renew())
+    for (let pauseMs = firstPauseMs; !signal.aborted; pauseMs = await this.#renew()) {
       await pause(pauseMs, { signal })
+    }
   }
 
   /** Creates or renews the token. Returns the time until the next call, in milliseconds. */
@@ -117,8 +118,9 @@ export class Failover implements AsyncDisposable {
   /** Warns unless another node accepts the token now. */
   async #probe({ nodes }: Delegation): Promise<void> {
     if (nodes.length === 1 || this.#hasWarned) return
-    if (this.#others.length === 0)
+    if (this.#others.length === 0) {
       return this.#warnOnce(`That needs TLS on another node, at its own URL: see "${cliName()} tls enable"`)
+    }
     const { signal } = this.#stop
     const failure = await probeAny(this.#others, {
       ...prepareAdminCall('queries', 'identity', undefined).request,
@@ -150,8 +152,9 @@ export class Failover implements AsyncDisposable {
   }
 
   #warnOnce(reason: string): void {
-    if (!this.#hasWarned)
+    if (!this.#hasWarned) {
       this.#warn(plain(`This command cannot fail over if this host's node stops. ${reason}`))
+    }
     this.#hasWarned = true
   }
 
@@ -162,8 +165,9 @@ export class Failover implements AsyncDisposable {
       if (signal.aborted) break
       const response = await node.attempt({ ...request, responseTimeoutMs, signal })
       if (response instanceof NoResponse) continue
-      if (response.status < 300 || (node === this.#socket && ![503, 504].includes(response.status)))
+      if (response.status < 300 || (node === this.#socket && ![503, 504].includes(response.status))) {
         return response
+      }
     }
     return null
   }

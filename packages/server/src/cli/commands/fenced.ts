@@ -47,11 +47,12 @@ export function fencedCommand(cli: Command, shell: Shell): void {
     .addHelpText('after', notes)
     .action((given, { at, all, json }, self) => {
       const fencing = { given, atMs: at ?? Date.now(), isAlert: at !== undefined, json }
-      if (!all)
+      if (!all) {
         return withClient(GroupClient, self, shell, async (client) => {
           await reportTo(client, fencing, shell)
           await noteBlockedServices(client.nodes.current.url, shell)
         })
+      }
       if (self.getOptionValueSource('url') === 'cli') throw new UsageError('--all cannot be used with --url.')
       return unlessAborted(shell.signal, () => reportToAll(fencing, shell))
     })
@@ -84,8 +85,9 @@ async function reportTo(
 /** The reports are concurrent, so that a service that fails or waits delays no other. */
 async function reportToAll(fencing: Fencing, host: Shell): Promise<void> {
   const services = listReceivers(host)
-  if (services.length === 0)
+  if (services.length === 0) {
     throw new CliError(1, `No service is installed on this host. ${embeddedHint}, or leave out --all`)
+  }
   const reached: string[] = []
   const reports = services.map(async ({ name, group, url, label = name }): Promise<boolean> => {
     const shell: Shell = {
@@ -143,8 +145,9 @@ async function report(
     try {
       return await admin.submit.reportFenced(body, { responseTimeoutMs })
     } catch (error) {
-      if (!(error instanceof ServiceError && error.code === 'in-view') || performance.now() > endMs)
+      if (!(error instanceof ServiceError && error.code === 'in-view') || performance.now() > endMs) {
         throw error
+      }
     }
     if (attempt === 1) shell.problem(`Waiting for Corosync to exclude node ${body.node} ...`)
     await pause(retryMs, { signal: shell.signal })

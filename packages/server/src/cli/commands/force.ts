@@ -103,10 +103,11 @@ async function send(path: string, order: Order, shell: Shell): Promise<ForcedGro
   const response = await node.attempt({ ...request, responseTimeoutMs, signal })
   node.close()
   signal.throwIfAborted()
-  if (response instanceof NoResponse)
+  if (response instanceof NoResponse) {
     throw new Error(
       `No node responds at ${path}: ${response.message}. Run this as root on a host of the group. Nodes of --dev cannot be forced`,
     )
+  }
   const failure = failureOf(response)
   if (failure !== null) throw new CliError(1, explain(failure, path, shell))
   return read(response)

@@ -117,10 +117,11 @@ async function checkReplaced(
 ): Promise<void> {
   if (added === undefined || old === undefined) return
   const { to: voters } = await client.changeVoters({ add: [], remove: [], dryRun: true })
-  if (!voters.includes(old) && !voters.includes(added))
+  if (!voters.includes(old) && !voters.includes(added)) {
     throw new UsageError(
       `Node ${old} is not a voter, so it cannot be replaced. The voters are ${list(voters)}.`,
     )
+  }
 }
 
 const list = (nodeids: readonly number[]): string => nodeids.join(', ')

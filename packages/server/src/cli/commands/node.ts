@@ -54,8 +54,9 @@ export function nodeCommands(cli: Command, shell: Shell): void {
           )
           await followDrain(client, first, { json, endMs }, shell)
           const others = await askOtherServices(client.nodes.current.url)
-          for (const status of [await client.status(), ...others.map((each) => each.status)])
+          for (const status of [await client.status(), ...others.map((each) => each.status)]) {
             if (status !== null) warnBeforeStop(status, first.node, shell)
+          }
         },
         { role: 'reader', prefixes: null },
       ),
@@ -134,8 +135,9 @@ async function followDrain(
     if (line !== printed) await shell.out(line)
     printed = line
     if (work === '') return
-    if (performance.now() >= endMs)
+    if (performance.now() >= endMs) {
       throw new CliError(1, `Node ${node} is still at work, and continues to drain. Wait, or stop that work`)
+    }
     await pause(Math.min(lookMs, endMs - performance.now()), { signal: shell.signal })
     shell.signal.throwIfAborted()
     // The drain is recorded, so an outage of the group only prolongs the wait.

@@ -34,7 +34,9 @@ export async function askOtherServices(url: string): Promise<AskedService[]> {
 
 /** Call this after the group at `url` has continued without a node. */
 export async function noteBlockedServices(url: string, shell: Shell): Promise<void> {
-  for (const { name, status } of await askOtherServices(url))
-    if (status?.quorum !== true)
+  for (const { name, status } of await askOtherServices(url)) {
+    if (status?.quorum !== true) {
       shell.problem(`The service ${name} has its own group, which does not work here. See "${name} status"`)
+    }
+  }
 }

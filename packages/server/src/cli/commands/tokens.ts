@@ -71,8 +71,9 @@ export function tokenCommands(cli: Command, shell: Shell): void {
     .option('--dry-run', 'only show what would be revoked')
     .action((name, { id, dryRun }, self) =>
       shell.withNodes(self, async (nodes) => {
-        if (dryRun)
+        if (dryRun) {
           return shell.out(`Would revoke:\n${formatIdentities([await findRevoked(nodes, name, id)])}`)
+        }
         await connectAdmin(nodes).submit.revoke({ identity: name, id }).catch(acceptRepetition)
         await shell.out(
           `Revoked ${id === undefined ? 'all credentials' : `the credential ${id}`} of '${name}'`,
@@ -94,12 +95,13 @@ export function addCredentialOptions(command: AnyCommand, prefixKinds: readonly 
   command.addOption(
     new Option('--role <role>', 'default: the identity exists, and keeps its permissions').choices(roles),
   )
-  for (const kind of prefixKinds)
+  for (const kind of prefixKinds) {
     command.option(
       `--${kind} <prefix>`,
       `allow only ${kind} whose names start with PREFIX; repeat it for each prefix, or give '*' for all`,
       (prefix, others: string[] = []) => [...others, prefix],
     )
+  }
   command.option('--expires <duration>', 'TTL, such as 12h or 90d', parseTtl)
 }
 
@@ -126,16 +128,18 @@ function parseTtl(text: string): number {
 async function findRevoked(nodes: Nodes, name: string, id: string | undefined): Promise<IdentityInfo> {
   const all = await connectAdmin(nodes).query.identities()
   const found = all.find((each) => each.name === name)
-  if (found === undefined)
+  if (found === undefined) {
     throw new CliError(3, `There is no identity '${name}'. Check the list of identities`)
+  }
   const credentials = found.credentials.filter((each) => id === undefined || each.id === id)
   if (credentials.length === 0) throw new CliError(3, `'${name}' has no credential with the id '${id}'`)
   return { ...found, credentials }
 }
 
 function acceptRepetition(error: unknown): void {
-  if (!(error instanceof ServiceError && error.code === 'not-found' && error.outcome === 'unknown'))
+  if (!(error instanceof ServiceError && error.code === 'not-found' && error.outcome === 'unknown')) {
     throw error
+  }
 }
 
 async function printLink(nodes: Nodes, shell: Shell): Promise<void> {

@@ -26,7 +26,7 @@ function protectAsPackage(path: string): void {
   execFileSync('sh', ['-ec', own])
 }
 
-for (const protect of [protectSettings, protectAsPackage])
+for (const protect of [protectSettings, protectAsPackage]) {
   test(`${protect.name} closes the settings and their copies, and keeps the access of a chosen group`, () => {
     const other = write('default/quorate-other', 0o644)
     for (const mode of [0o644, 0o666, 0o602, 0o640, 0o600]) {
@@ -39,6 +39,7 @@ for (const protect of [protectSettings, protectAsPackage])
     }
     is(readMode(other), 0o644)
   })
+}
 
 test('missing settings are created, so that a secret is private when it is added later', () => {
   const path = join(folder, 'new')

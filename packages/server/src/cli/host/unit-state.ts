@@ -51,20 +51,24 @@ export function findServiceProblem(name: string): ServiceProblem | null {
   const { ActiveState: state = 'active', SubState: step, NRestarts: restarts } = readUnit(name) ?? {}
   const log = `see "journalctl --unit=${name}"`
   if (state === 'active') return null
-  if (!existsSync(corosyncPaths.key))
+  if (!existsSync(corosyncPaths.key)) {
     return {
       message: 'The service does not run, because this host is not part of a cluster',
       hint: 'Run "quorate cluster init" on the first host, and "quorate cluster join" on the others',
     }
-  if (ask('systemctl', 'is-active', 'corosync') !== 'active')
+  }
+  if (ask('systemctl', 'is-active', 'corosync') !== 'active') {
     return {
       message: 'The service does not run, because Corosync is stopped on this host',
       hint: 'Run "systemctl start corosync", or "pcs cluster start". The service starts with it',
     }
-  if (state === 'inactive' || state === 'deactivating')
+  }
+  if (state === 'inactive' || state === 'deactivating') {
     return { message: 'The service is stopped on this host', hint: `Run "systemctl start ${name}"` }
-  if (step === 'start' && restarts === '0')
+  }
+  if (step === 'start' && restarts === '0') {
     return { message: 'The service is still starting on this host', hint: `Wait, or ${log}` }
+  }
   const error = readLastError(name, Date.now() - 120_000)
   return {
     message: plain(`The service keeps failing on this host${error && `: ${error}`}`),

@@ -21,11 +21,14 @@ export function outlineVersions(machine: Machine | undefined): Record<number, Ou
     const where = name && ` of ${name}`
     const state = part.functions.initial()
     types[`the state${where}`] = `${describeType(state)}${name && ` of version ${part.version}`}`
-    if (describeType(state) === 'an Object')
-      for (const [field, value] of Object.entries(state as object))
+    if (describeType(state) === 'an Object') {
+      for (const [field, value] of Object.entries(state as object)) {
         types[`field '${field}'${where}`] = describeType(value)
-    for (const [label, run] of listFunctions(part))
+      }
+    }
+    for (const [label, run] of listFunctions(part)) {
       code[`${label}${where}`] = createHash('sha256').update(`${run}`).digest('base64url').slice(0, 12)
+    }
   }
   return { ...outlineVersions(machine.previous), [machine.version]: { types, code } }
 }
@@ -39,14 +42,17 @@ function* listFunctions(machine: Machine): Iterable<[label: string, run: unknown
     onMembership,
     onSettings,
     migrate: machine.functions.migrate,
-  }))
+  })) {
     if (run !== undefined) yield [label, run]
-  for (const [name, value] of Object.entries(machine.settings?.defaults ?? {}))
+  }
+  for (const [name, value] of Object.entries(machine.settings?.defaults ?? {})) {
     yield [`setting '${name}'`, value]
+  }
   for (const [name, run] of Object.entries(reducers as Functions)) yield [`reducer '${name}'`, run]
   for (const [name, run] of Object.entries(timers as Functions)) yield [`timer '${name}'`, run]
-  for (const [name, effect] of Object.entries(effects as Functions))
+  for (const [name, effect] of Object.entries(effects as Functions)) {
     yield [`effect '${name}'`, Object(effect).done]
+  }
 }
 
 /** A field that starts without a value can have any type later. */
@@ -62,8 +68,9 @@ function describeType(value: unknown): string {
 export function findMisfit(earlier: Outline, { types }: Outline): string | undefined {
   for (const [field, before] of Object.entries(earlier.types)) {
     const now = types[field] ?? anyType
-    if (now !== before && now !== anyType && before !== anyType)
+    if (now !== before && now !== anyType && before !== anyType) {
       return `${field} was ${before}, and is now ${now}`
+    }
   }
   return undefined
 }

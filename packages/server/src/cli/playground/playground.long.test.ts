@@ -48,11 +48,12 @@ const json = (body: object) => ({
 })
 
 async function act(action: string, ...nodes: readonly number[]): Promise<void> {
-  for (const node of nodes)
+  for (const node of nodes) {
     is(
       (await fetch(`${playgroundUrl}/playground/nodes/${node}/${action}?token=${token}`, json({}))).status,
       200,
     )
+  }
 }
 
 /** Follows the events in slow motion, and returns the first state that is wanted. */
@@ -73,14 +74,17 @@ const paths = [...actions.map((action) => `nodes/1/${action}`), 'nodes/1/cmap', 
 const requestOf = (path: string) => (path === 'events' ? {} : json({ key: 'quorate.x', value: 1 }))
 
 test('a node has no route that causes a fault, not even for an operator', async () => {
-  for (const path of paths)
+  for (const path of paths) {
     is((await fetch(`${urls[0]}/playground/${path}?token=${token}`, requestOf(path))).status, 404, path)
+  }
 })
 
 test('every route of the playground needs its token', async () => {
-  for (const path of paths)
-    for (const query of ['', `?token=${'x'.repeat(token.length)}`])
+  for (const path of paths) {
+    for (const query of ['', `?token=${'x'.repeat(token.length)}`]) {
       is((await fetch(`${playgroundUrl}/playground/${path}${query}`, requestOf(path))).status, 401, path)
+    }
+  }
 })
 
 test('an entry is delivered to all nodes in the same place, and committed later', async () => {

@@ -84,15 +84,17 @@ export class Playground {
 
   /** Restarts and reconnects all nodes, and waits until they have the same state. Returns its index. */
   async recover(): Promise<number> {
-    for (const action of ['reconnect', 'restart'] as const)
+    for (const action of ['reconnect', 'restart'] as const) {
       for (const node of nodeids) await this.act(action, node)
+    }
     return this.until('all nodes have the same state', (_, { agreement }) => agreement?.index)
   }
 
   /** @throws {RequestError} `node-down` */
   async setKey(node: number, key: string, value: number): Promise<void> {
-    if (this.#processOf(node) !== 'running')
+    if (this.#processOf(node) !== 'running') {
       throw new RequestError(409, 'node-down', `Node ${node} is down, and so is its CMAP. Restart it first`)
+    }
     await this.stage.setKey(node, key, value)
   }
 
@@ -104,8 +106,9 @@ export class Playground {
   async runStep(): Promise<string> {
     if (this.#outcomes.length === this.#steps.length) this.#outcomes = []
     const step = this.#steps[this.#outcomes.length]
-    if (step === undefined || this.#isTouring)
+    if (step === undefined || this.#isTouring) {
       throw new RequestError(409, 'no-step', step ? 'A step is still running' : 'This service has no tour')
+    }
     this.#isTouring = true
     try {
       const outcome = await step.run(this)

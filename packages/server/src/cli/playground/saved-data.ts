@@ -73,10 +73,11 @@ export class SavedData {
         return before === undefined ? [] : [{ version: Number(key), result: how(before, now) }]
       })
     const edited = compare(listEdits).filter(({ result }) => result.length > 0)
-    if (edited.length > 0 && existsSync(this.#unsavedMark))
+    if (edited.length > 0 && existsSync(this.#unsavedMark)) {
       this.#keepCopy('The last run did not save, so edited code repeats its log')
-    else if (existsSync(file) && !(this.#machine.version in earlier))
+    } else if (existsSync(file) && !(this.#machine.version in earlier)) {
       this.#keepCopy('A new version migrates the data only once')
+    }
     try {
       await this.#save(compare(findMisfit).find(({ result }) => result)?.result)
       for (const { version, result } of edited) this.#warn(version, result)
@@ -112,8 +113,9 @@ export class SavedData {
   /** @throws {Error} the error is no misfit, but a bug in the machine, or a problem of the disk */
   #moveAside(error: Error): void {
     const reason = error instanceof QuorateError ? misfits[error.code] : undefined
-    if (reason === undefined)
+    if (reason === undefined) {
       throw new Error(`${error.message}. The saved data is unchanged, in ${this.#folder}`, { cause: error })
+    }
     const aside = this.#nameCopy()
     renameSync(this.#folder, aside)
     const [from, to, fresh] = [aside, this.#folder, `${aside}.fresh`].map((path) => quote([path]))

@@ -63,8 +63,9 @@ export async function servePlayground(options: PlaygroundOptions): Promise<void>
     const urls = listUrls(playground)
     for (const [place, url] of urls.entries()) log.info(`Node ${place + 1} listens on ${url}`)
     const commands = examples?.(urls, token) ?? []
-    if (commands.length > 0)
+    if (commands.length > 0) {
       log.info(`Try these commands in another terminal:\n\n  ${commands.join('\n  ')}\n`)
+    }
     log.info(
       `Open ${playgroundUrl}/#token=${token} in a browser. Press Ctrl-C to stop these nodes, which then ${savedToken ? 'keep' : 'lose'} their data`,
     )
@@ -92,8 +93,9 @@ function addRoutes(app: Routes, token: string, playground: () => Playground): vo
     async preHandler({ query }: { readonly query: unknown }): Promise<void> {
       const given = Buffer.from((query as { readonly token: string }).token)
       const own = Buffer.from(token)
-      if (given.length !== own.length || !timingSafeEqual(given, own))
+      if (given.length !== own.length || !timingSafeEqual(given, own)) {
         throw new RequestError(401, 'unauthorized', 'Open the address that the playground has printed')
+      }
     },
   }
   const params = z.object({ node: z.coerce.number().pipe(z.literal(nodeids)) })

@@ -80,15 +80,17 @@ export async function openMemoryStage<M extends Machine>(
     url: (node) => group.url(node),
     async addToken(token) {
       // On a busy machine, this process can pause for longer than a call's deadline, for example while a compiler runs.
-      for (;;)
+      for (;;) {
         try {
           await Promise.all(group.nodes.map(({ replica }) => replica.ready()))
           return void (await group.createToken('developer', { role: 'operator', token }))
         } catch (error) {
-          if (!(error instanceof QuorateError && ['DeadlineExceeded', 'NoQuorum'].includes(error.code)))
+          if (!(error instanceof QuorateError && ['DeadlineExceeded', 'NoQuorum'].includes(error.code))) {
             throw error
+          }
           await sleep(retryMs)
         }
+      }
     },
     async report(node, isSlow) {
       const open = find(node)

@@ -87,8 +87,9 @@ function claimProcess(): Disposable {
 }
 
 function suggestDev(error: Error): never {
-  if (error instanceof CorosyncError && ['CS_ERR_LIBRARY', 'LIBRARY_MISSING'].includes(error.code))
+  if (error instanceof CorosyncError && ['CS_ERR_LIBRARY', 'LIBRARY_MISSING'].includes(error.code)) {
     error.message += ` For a trial without Corosync, add ${phrase({ cli: '--dev', code: 'the option dev: true' })}.`
+  }
   throw error
 }
 

@@ -19,11 +19,13 @@ export function readInput(
   name: string,
   { input: schema, inputBytesMax = bodyBytesMax }: AnyOperation,
 ): Input {
-  if (bodySize.bytes > inputBytesMax)
+  if (bodySize.bytes > inputBytesMax) {
     throw new RequestError(413, 'body-too-large', `The body must have at most ${inputBytesMax} bytes`)
+  }
   const given = decode(codec, body)
-  if (schema === null && given !== undefined)
+  if (schema === null && given !== undefined) {
     throw new RequestError(400, 'bad-request', `'${name}' takes no input. Send no body`)
+  }
   if (schema === null) return { given, parsed: undefined }
   if (codec !== plainJson) return { given, parsed: parseInput(schema, name, given) }
   // The decoded copy would hide a number that is too large, such as 1e999, as `null`.

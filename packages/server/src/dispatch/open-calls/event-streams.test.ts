@@ -43,7 +43,7 @@ for (const [load, others, padding, expected] of [
   ['on an idle node, each event is sent immediately', 0, '', ['a', 'b', 'c', 'd']],
   ['if many streams write, events are sent together', 100, '', ['a', 'bcd']],
   ['after a long write, events are sent together', 0, ' '.repeat(100_000), ['a', 'bcd']],
-] as const)
+] as const) {
   test(load, async () => {
     let nowMs = 0
     mock.timers.enable({ apis: ['setTimeout'] })
@@ -69,6 +69,7 @@ for (const [load, others, padding, expected] of [
       [':', ...expected],
     )
   })
+}
 
 test('a stream without events sends a comment at once, and with it the headers', () => {
   const stream = open(() => ({ next: () => '', close() {} }))

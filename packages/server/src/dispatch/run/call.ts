@@ -217,13 +217,14 @@ export class CommandCall extends ReadCall implements Call {
   /** @throws {ServiceBug} `second-command` */
   submitCommand(name: string, input: unknown): Promise<unknown> {
     // A retry of the call would get the first command's old outcome, but would compute the second from the new state (C1.4).
-    if (this.hasSubmitted)
+    if (this.hasSubmitted) {
       throw new ServiceBug(
         500,
         'second-command',
         `The operation has tried to submit a second command, '${name}'`,
         new Error('Do all changes in one reducer'),
       )
+    }
     this.hasSubmitted = true
     const retry = this.#checked?.operation.retry
     const submitted =

@@ -49,8 +49,9 @@ test('a function that runs again only after a change of the state fails if it re
     () => client.query.isDone(undefined, hold),
     () => client.submit.enter(undefined, hold),
   ]
-  for (const call of calls)
+  for (const call of calls) {
     match(await call().then(String, ({ code, message }) => `${code} ${message}`), /^query-failed .*Date\.now/)
+  }
   is(await client.query.once(), false)
   is((await client.watch.feed().next()).value, false)
 })

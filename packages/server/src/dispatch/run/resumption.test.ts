@@ -85,8 +85,9 @@ test("the code after each wait of the framework counts for the node's turn", asy
   const counts: Record<string, number> = {
     stale: await countPerTurn(callWaits.read, '/queries/look', { stale: true }),
   }
-  for (const [name, wait] of Object.entries(waits))
+  for (const [name, wait] of Object.entries(waits)) {
     counts[name] = await countPerTurn(wait, '/commands/run', { holdMs: 50_000 })
+  }
   equal(
     Object.entries(counts).filter(([, count]) => count !== 1),
     [],

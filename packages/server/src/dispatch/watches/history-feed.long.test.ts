@@ -128,8 +128,9 @@ test('a position means nothing in another group, even if that has an entry with 
   await take(watch, 1)
   for (const nodeid of [1, 2, 3]) await group.crash(nodeid)
   await Promise.all([1, 2, 3].map((nodeid) => group.restart(nodeid)))
-  for (const value of [1, 2, 3, 4, 5, 6, 7, 8, 9])
+  for (const value of [1, 2, 3, 4, 5, 6, 7, 8, 9]) {
     await group.node(1).replica.submit.put({ key: 'new', value })
+  }
   equal(
     [await takeChanges(watch, 1), restarts],
     [

@@ -150,12 +150,13 @@ export class MachineEvents extends HistoryFeed {
 
   #checkPosition({ epoch, index }: Position): RequestError | null {
     const { history, waits } = this.options
-    if (epoch !== waits.epoch || index > history.last)
+    if (epoch !== waits.epoch || index > history.last) {
       return new RequestError(
         410,
         'superseded',
         'The group was upgraded, forced or restored since this event. Start over without last-event-id',
       )
+    }
     if (index >= history.first) return null
     return new RequestError(
       410,

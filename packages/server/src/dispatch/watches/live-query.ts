@@ -53,8 +53,9 @@ export class LiveQuery extends HistoryFeed {
   }
 
   #skipUnchanged(): void {
-    if (this.position !== null && this.wait !== null)
+    if (this.position !== null && this.wait !== null) {
       this.position = { ...this.position, index: this.wait.index }
+    }
   }
 
   #isKnown({ epoch, index }: Position): boolean {
@@ -72,8 +73,9 @@ export class LiveQuery extends HistoryFeed {
       const value = this.#select(state)
       const selection = Selection.of(value)
       if (this.#shown === null) return selection ?? format('value', value)
-      if (selection === null)
+      if (selection === null) {
         throw new TypeError('With show, a watch must return a table, or its range, prefix or where')
+      }
       this.#shown.trackSample(selection, history.at(history.last), state)
       return selection
     }, wake)
@@ -86,10 +88,11 @@ export class LiveQuery extends HistoryFeed {
       !this.#isOpening &&
       earlier.epoch === waits.epoch &&
       earlier.digest[0] !== digest[0]
-    )
+    ) {
       throw new TypeError(
         "A watch must always return rows of a table, or never. For no rows, return table.range({ below: '' })",
       )
+    }
     const now = { epoch: waits.epoch, index: history.last, digest }
     if (isValue) return this.#sendValue(result, earlier, now)
     if (earlier?.digest === digest && this.#isKnown(earlier) && !isTorn) {

@@ -107,8 +107,9 @@ function lookBack({ history }: StreamCall['node']['replica'], index: number): Si
     entries: () => history.since(index),
     *changes(rows) {
       const selection = Selection.of(rows) as Selection
-      for (const change of selection.compare(history.at(index), history.at(history.last)))
+      for (const change of selection.compare(history.at(index), history.at(history.last))) {
         if (typeof change !== 'string') yield change as never
+      }
     },
   }
 }

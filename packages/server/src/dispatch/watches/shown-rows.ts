@@ -77,8 +77,9 @@ export class ShownRows {
   #sample(selection: Selection, state: unknown): Map<string, unknown> {
     const rows = new Map<string, unknown>()
     if (!this.#isGuarded) return rows
-    for (const [, row, key] of selection.list(state, undefined))
+    for (const [, row, key] of selection.list(state, undefined)) {
       if (rows.set(key, row).size === sampledRowsMax) break
+    }
     return rows
   }
 }

@@ -65,14 +65,16 @@ export async function playSeeds(
   const events: Record<string, number> = {}
   let total: SimulationResult = { seeds: 0, steps: 0, events, commands: {}, neverSucceeds: [] }
   function* listJobs(): Generator<SeedJob> {
-    for (let seed = first; seed < first + seeds && failures.length === 0; seed++)
+    for (let seed = first; seed < first + seeds && failures.length === 0; seed++) {
       yield { file: path, seed, shrinkMs, hasTrace }
+    }
   }
   const take = ({ played, failure, rejection }: SeedResult): void => {
     if (rejection !== undefined) throw new UsageError(rejection)
     if (failure !== undefined) failures.push(failure)
-    for (const [kind, times] of Object.entries(played?.events ?? {}))
+    for (const [kind, times] of Object.entries(played?.events ?? {})) {
       events[kind] = (events[kind] ?? 0) + times
+    }
     total = {
       seeds: total.seeds + 1,
       steps: total.steps + (played?.steps ?? 0),

@@ -75,14 +75,15 @@ export class Census {
     const { input, outputs, before, state } = step
     const transfer = this.#transferOf(step.nodeid)
     if (input.type === 'message') this.#delivered(step, input.received.message)
-    else if (input.type === 'down' && before.active && hasAcksInFlight(state))
+    else if (input.type === 'down' && before.active && hasAcksInFlight(state)) {
       this.count('daemon death with acks in flight')
-    else if (input.type === 'compact') this.count('own snapshot stored')
+    } else if (input.type === 'compact') this.count('own snapshot stored')
     else if (input.type === 'applied') {
       if (input.firstPassedOver > 0) this.count('command passed over')
       // The first report after a snapshot names the commands whose responses came with the snapshot.
-      if (transfer.isRestoring && input.completed.length > 0)
+      if (transfer.isRestoring && input.completed.length > 0) {
         this.count('completed by the session table of a snapshot')
+      }
       transfer.isRestoring = false
     }
     for (const output of outputs) if (output.type === 'send') this.#sent(step, output.message)
@@ -105,39 +106,46 @@ export class Census {
     if (received === 'index' && isServed) this.count('read served by an ASK')
     if (received === 'index' && state.installed?.confirmed.length) this.count('read waits for an acked entry')
     if (input.type === 'time' && isSent('ask')) this.count('ASK repeated to all voters')
-    if (isSent('entries') || isSent('snapshot'))
+    if (isSent('entries') || isSent('snapshot')) {
       this.count(before.active ? 'chunk sent directly' : 'FETCH has overtaken its INSTALL')
+    }
     const { joiner } = state
-    if (received === 'snapshot' && joiner?.overflowed === false && joiner.at.index > joiner.install.base)
+    if (received === 'snapshot' && joiner?.overflowed === false && joiner.at.index > joiner.install.base) {
       this.count('snapshot has overtaken PROPOSEs')
-    if (input.type === 'connections' && outputs.some(({ type }) => type === 'send'))
+    }
+    if (input.type === 'connections' && outputs.some(({ type }) => type === 'send')) {
       this.count('transfer continued through the ring')
+    }
   }
 
   #delivered(step: Step, message: Message): void {
     const { before, state } = step
-    if (message.type === 'prepare' && before.active && !state.active && hasAcksInFlight(state))
+    if (message.type === 'prepare' && before.active && !state.active && hasAcksInFlight(state)) {
       this.count('acks in flight at a PREPARE')
-    if (message.type === 'install' && isIgnored(message, step))
+    }
+    if (message.type === 'install' && isIgnored(message, step)) {
       this.count('late INSTALL: of an earlier view, or below the promise')
+    }
     const epoch = state.installed?.install.ballot.number
-    if (message.type === 'propose' && epoch !== undefined && epoch !== message.ballot.number)
+    if (message.type === 'propose' && epoch !== undefined && epoch !== message.ballot.number) {
       this.count('PROPOSE of another epoch dropped')
+    }
   }
 
   #sent({ input, state }: Step, message: Message): void {
     if (
       message.type === 'promise' &&
       (state.writes[0]?.covers?.adoption ?? state.adoptions) < state.adoptions
-    )
+    ) {
       this.count('PROMISE of a reserved ballot, before its epoch is on disk')
+    }
     if (message.type === 'prepare') {
       this.count('round started')
       if (input.type === 'time') this.count('round started by a timer')
     } else if (message.type === 'refuse') this.#countIfListed(`REFUSE: ${message.reason}`)
-    else if (message.type === 'probe' && state.reads.length === 0)
+    else if (message.type === 'probe' && state.reads.length === 0) {
       this.count('PROBE sent only to ask for the time')
-    else if (message.type === 'fetch' && input.type === 'time') this.count('donor stalled')
+    } else if (message.type === 'fetch' && input.type === 'time') this.count('donor stalled')
     else if (message.type === 'install' && state.round !== null) this.#installed(state, message)
   }
 
@@ -151,8 +159,9 @@ export class Census {
       state.voters.next === undefined &&
       !before.blank &&
       !sameVoters(before.voters, state.voters)
-    )
+    ) {
       this.count('rejoined after a missed change of the voters')
+    }
     if (views > 0) this.count(bySnapshot ? 'joined by a snapshot' : 'joined by entries')
     if (hasQueued) this.count('joined with queued proposals')
     if (views > 1) this.count('catch-up through several views')
@@ -177,14 +186,17 @@ export class Census {
     )
     this.#changed((candidates[0] as Promised).voters, voters, forced)
     const conflict = firstConflict(candidates)
-    if (conflict !== null && candidates[0]?.voters.next !== undefined)
+    if (conflict !== null && candidates[0]?.voters.next !== undefined) {
       this.count('divergent tails of a joint epoch')
+    }
     if (conflict !== null) this.count('divergent tails of one epoch')
-    if (conflict !== null && candidates.some(({ certain }) => certain >= conflict))
+    if (conflict !== null && candidates.some(({ certain }) => certain >= conflict)) {
       this.count('divergent tails, one of them certain')
+    }
     const stores = new Set(epoch.participants.map(({ storeId }) => storeId))
-    if (promises.some(({ blank, storeId }) => blank && stores.has(storeId)))
+    if (promises.some(({ blank, storeId }) => blank && stores.has(storeId))) {
       this.count('blank voter counted as intact')
+    }
     const present = new Set(participants.map(({ nodeid }) => nodeid))
     if (allVoters(voters).every((nodeid) => present.has(nodeid))) return
     this.count('installed without all voters')
@@ -196,8 +208,9 @@ export class Census {
     if (before.next === undefined) {
       if (next === undefined) return
       this.count('joint epoch installed')
-      if (!next.some((nodeid) => before.nodeids.includes(nodeid)))
+      if (!next.some((nodeid) => before.nodeids.includes(nodeid))) {
         this.count('joint epoch replaces all voters')
+      }
     } else if (forced) this.count('joint epoch ended by force')
     else this.count(next === undefined ? 'joint epoch ended' : 'joint epoch installed again')
   }

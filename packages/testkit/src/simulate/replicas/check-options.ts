@@ -37,19 +37,23 @@ export function checkOptions(machine: unknown, options: AnySimulateOptions): voi
   for (const [name, least] of Object.entries(leastOf)) checkWhole(name, member(options, name) ?? least, least)
   const { model, faults, plan, upgrade, neverSucceeds = [] } = options
   for (const name of ['disks', 'upgrade']) checkLike(name, member(options, name) ?? true, true)
-  if (upgrade === true && machine.previous === undefined)
+  if (upgrade === true && machine.previous === undefined) {
     bad('upgrade is true, but the machine has no previous')
+  }
   checkClients(machine, options, '', upgrade !== false)
-  if (model !== undefined && typeof member(model, 'step') !== 'function')
+  if (model !== undefined && typeof member(model, 'step') !== 'function') {
     bad(`model must be an object with initial and step${got(model)}`)
-  if (!Array.isArray(neverSucceeds) || neverSucceeds.some((name) => typeof name !== 'string'))
+  }
+  if (!Array.isArray(neverSucceeds) || neverSucceeds.some((name) => typeof name !== 'string')) {
     bad(`neverSucceeds must be an array of command names${got(neverSucceeds)}`)
+  }
   if (plan !== undefined) checkPlan(plan)
   if (faults === undefined) return
   checkLike('faults', faults, denseFaults)
   const [least, most, ...others] = faults.stepsPerFault ?? denseFaults.stepsPerFault
-  if (!(least <= most) || others.length > 0)
+  if (!(least <= most) || others.length > 0) {
     bad(`faults.stepsPerFault must be [least, most]${got(faults.stepsPerFault)}`)
+  }
 }
 
 export function bad(message: string): never {
@@ -59,22 +63,26 @@ export function bad(message: string): never {
 /** Checks `client`, `invariant` and `previous` for one version of the machine. */
 function checkClients(machine: Machine, options: object, path: string, mayUpgrade: boolean): void {
   const [client, invariant, previous] = clientNames.map((name) => member(options, name))
-  if (typeof client !== 'function')
+  if (typeof client !== 'function') {
     bad(
       `${path}client must be a function that submits and reads, such as ({ submit }) => submit('add', 1)${got(client)}`,
     )
-  if (invariant !== undefined && typeof invariant !== 'function')
+  }
+  if (invariant !== undefined && typeof invariant !== 'function') {
     bad(`${path}invariant must be a function${got(invariant)}`)
+  }
   if (previous === undefined) {
-    if (mayUpgrade && !new MachineView(machine).shows(lowestVersion(machine)))
+    if (mayUpgrade && !new MachineView(machine).shows(lowestVersion(machine))) {
       bad(
         `${path}previous is missing. The client of version ${machine.version} cannot use the group before migrate has ` +
           'run. Give previous: { client } for the version before it, or upgrade: false',
       )
+    }
     return
   }
-  if (machine.previous === undefined)
+  if (machine.previous === undefined) {
     bad(`${path}previous was given, but version ${machine.version} of the machine has no previous`)
+  }
   if (!isObject(previous)) bad(`${path}previous must be an object with a client${got(previous)}`)
   failOnProblem('simulate: ', unknownName(Object.keys(previous), clientNames, `${path}previous.`))
   checkClients(machine.previous, previous, `${path}previous.`, mayUpgrade)
@@ -98,14 +106,16 @@ function checkLike(path: string, value: unknown, example: unknown): void {
   } else {
     if (!isObject(value)) bad(`${path} must be an object${got(value)}`)
     failOnProblem('simulate: ', unknownName(Object.keys(value), Object.keys(example as object), `${path}.`))
-    for (const [name, each] of Object.entries(value))
+    for (const [name, each] of Object.entries(value)) {
       checkLike(`${path}.${name}`, each, member(example, name))
+    }
   }
 }
 
 function checkWhole(path: string, value: unknown, least: number): void {
-  if (!Number.isSafeInteger(value) || (value as number) < least)
+  if (!Number.isSafeInteger(value) || (value as number) < least) {
     bad(`${path} must be an integer of at least ${least}${got(value)}`)
+  }
 }
 
 const got = (value: unknown): string => ` (got ${inspect(value, { depth: 0 })})`

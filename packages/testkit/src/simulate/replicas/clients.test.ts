@@ -85,8 +85,9 @@ test('each entry at which timers fire is reported once', () => {
     if (hasFiredTimers) reported.push(index)
   })
   const tick = (timeMs: number): EntryBody => ({ type: 'tick', timeMs })
-  for (const [place, body] of [view, commands(1), tick(1000), tick(1001), tick(1002)].entries())
+  for (const [place, body] of [view, commands(1), tick(1000), tick(1001), tick(1002)].entries()) {
     state.apply(place + 1, body, other)
+  }
   assert.equal(reported, [4])
 })
 

@@ -291,10 +291,11 @@ export class ClientsWorkload implements Workload {
       waiting,
       as: (caller) => this.#makeClient({ ...asker, caller }, replica, random),
       submit: (name, ...[input]) => {
-        if (!view.hasCommand(name))
+        if (!view.hasCommand(name)) {
           bad(
             `the machine has no command '${name}': define a reducer of that name, or let the client submit another`,
           )
+        }
         return this.#await(asker, nodeid, (onResponse) =>
           this.#submit(asker, replica, name, input, onResponse),
         )
@@ -312,9 +313,10 @@ export class ClientsWorkload implements Workload {
       this.#continuations.set(nodeid, continuations)
       continuations.push((replica, random) => {
         const client = this.#makeClient(asker, replica, random)
-        for (const [onResult, onRejection] of listeners)
+        for (const [onResult, onRejection] of listeners) {
           if ('result' in response) onResult(response.result as Value, client)
           else onRejection?.(response.rejection, client)
+        }
       })
     })
     return { andThen: (...functions) => void listeners.push(functions) }
@@ -371,14 +373,17 @@ export class ClientsWorkload implements Workload {
     const placed = [...commands, ...this.#reads].sort((a, b) => a.index - b.index || a.number - b.number)
     const order = placed.map(({ operation }) => operation)
     const violation = violationInOrder(order, model)
-    if (violation !== undefined)
+    if (violation !== undefined) {
       throw new Violation('I6', `the model does not allow the history of the clients\n${violation}`)
+    }
   }
 
   #entryApplied(nodeid: number, { index, body, responses, hasFiredTimers }: AppliedEntry): void {
-    if (body.type === 'commands')
-      for (const { number } of responses)
+    if (body.type === 'commands') {
+      for (const { number } of responses) {
         this.#generation.commands.applied(nodeid, { origin: body.origin, place: number }, index)
+      }
+    }
     // Another replica may have applied this entry before.
     if (index <= this.#last) return
     this.#last = index
@@ -456,8 +461,9 @@ export class ClientsWorkload implements Workload {
     const { origin, operation } = command
     const { number } = outcome
     const index = this.#generation.commands.indexOf({ origin, place: number })
-    if (index === undefined)
+    if (index === undefined) {
       throw new Violation('I5', `command ${origin}.${number} has a response, but no replica has applied it`)
+    }
     const returnedAt = this.#group.confirm(replica, 'write', index, operation.invokedAt)
     if (outcome.type === 'rejected') this.#group.census.count('command rejected')
     const output =

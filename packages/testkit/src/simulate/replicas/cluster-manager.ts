@@ -27,8 +27,9 @@ export function manage(group: Group, replica: Replica, random: Random): void {
   else if (missing.length === 0) {
     if (isWorking && random.oneIn(cutOneIn)) world.cause('partition', nodeid)
   } else if (random.oneIn(healOneIn)) world.cause('heal', nodeid)
-  else if (state.obstacle !== null && random.oneIn(fenceOneIn))
+  else if (state.obstacle !== null && random.oneIn(fenceOneIn)) {
     fence(group, nodeid, random.pick(missing), random)
+  }
 }
 
 /**

@@ -71,9 +71,11 @@ export class FaultModel {
 
   /** Notes the epochs that a replica installs, and those that it sees committed. */
   stepped({ before, state, outputs }: Step): void {
-    for (const output of outputs)
-      if (output.type === 'send' && output.message.type === 'install')
+    for (const output of outputs) {
+      if (output.type === 'send' && output.message.type === 'install') {
         this.#epochs.push(epochOf(output.message))
+      }
+    }
     if (before.sawCommit === state.sawCommit || state.installed === null) return
     const committed = epochOf(state.installed.install)
     this.#epochs = this.#epochs.filter((epoch) => !isBefore(epoch, committed))

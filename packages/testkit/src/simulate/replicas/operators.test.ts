@@ -91,8 +91,9 @@ test('a tuned backlog has room for the uncommitted entries of all replicas, and 
       const { uncommittedEntriesMax } = group.setting.limits
       assert.ok(tuned.state.limits.uncommittedEntriesMax <= uncommittedEntriesMax)
       assert.ok(tuned.state.limits.backlogEntriesMax >= replicaCount(group.setting) * uncommittedEntriesMax)
-      for (const [name, value] of Object.entries(boundsOf(tuned)))
+      for (const [name, value] of Object.entries(boundsOf(tuned))) {
         assert.ok(Number.isSafeInteger(value) && value > 0, `${name} is ${value}`)
+      }
     }
   }
 })

@@ -229,8 +229,9 @@ const timeoutChoices = ({ timeouts: opened }: Setting): Choices<ReplicaTimeouts>
 /** Draws new values for some of the names, on average for one in `oneIn`. */
 function draw<T>(choices: Choices<T>, random: Random, oneIn: number): Partial<T> {
   const drawn: Partial<T> = {}
-  for (const name of Object.keys(choices) as (keyof T)[])
+  for (const name of Object.keys(choices) as (keyof T)[]) {
     if (random.oneIn(oneIn)) drawn[name] = random.pick(choices[name] as readonly number[]) as T[keyof T]
+  }
   return drawn
 }
 
@@ -283,8 +284,9 @@ export class Programs {
 
   /** Upgrades one more node to the newest version, if the fault model allows the node to restart. */
   finishOne(nodeids: Iterable<number>): void {
-    for (const nodeid of nodeids)
+    for (const nodeid of nodeids) {
       if (this.#placeOf(nodeid) !== this.#last && this.#replace(nodeid, this.#last)) return
+    }
   }
 
   /** Installs the newest version on a node whose build is too old for its storage. */

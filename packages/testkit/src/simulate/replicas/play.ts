@@ -79,8 +79,9 @@ export function play(options: PlayOptions): Played {
       tune(group, replicas.get(nodeid), random)
       // Half of the time, only voters are upgraded. The group can then raise its version while a learner is away. When
       // the learner returns, its build is too old.
-      if (group.workload.mayUpgrade?.('faults') ?? true)
+      if (group.workload.mayUpgrade?.('faults') ?? true) {
         group.programs.replaceSome(random.oneIn(2) ? setting.voters.nodeids : [...replicas.keys()], random)
+      }
     },
     mayLose: (nodeid) => group.faultModel.mayLose(nodeid, chooseLossLimit(group)),
     storeLost: (nodeid) => group.faultModel.lost(nodeid),

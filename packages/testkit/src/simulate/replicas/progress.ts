@@ -125,12 +125,16 @@ export class Progress {
     if (replicas.some(({ state }) => state.isLeaving || awaitsVote(state))) return false
     const first = (replicas[0] as Replica).state
     if (!replicas.every(({ state, waiting }) => waiting === 0 && agrees(state, first))) return false
-    if (replicas.some(({ nodeid, loop }) => loop.replicated.versions.machine !== programs.of(nodeid).version))
+    if (
+      replicas.some(({ nodeid, loop }) => loop.replicated.versions.machine !== programs.of(nodeid).version)
+    ) {
       return false
+    }
     if (!programs.areNewest(this.#group.replicas.keys())) return false
     const { digests } = this.#group.invariants.generations.of(1, first) as Generation
-    for (const { nodeid, loop } of replicas)
+    for (const { nodeid, loop } of replicas) {
       digests.compare(nodeid, loop.replicated.index, loop.replicated.digest())
+    }
     return true
   }
 

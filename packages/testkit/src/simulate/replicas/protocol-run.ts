@@ -111,8 +111,9 @@ export class TestWorkload implements Workload {
   emitted(replica: Replica, index: Index, events: readonly unknown[]): void {
     const generation = this.#generationOf(replica)
     for (const event of events as readonly MachineEvent[]) {
-      if (event.what === 'repeated')
+      if (event.what === 'repeated') {
         throw new Violation('I5', `remote command ${event.key} was applied twice, or after a later one`)
+      }
       if (event.what === 'expiry') this.#timePhase?.expired(event.key)
       else if (event.what === 'timer') this.#group.census.count('timer fired inside the machine')
       else generation?.commands.applied(replica.nodeid, event.name, index)
@@ -144,11 +145,12 @@ export class TestWorkload implements Workload {
       this.#group.census.count('outcome unknown')
       return
     }
-    if (outcome.type !== 'result')
+    if (outcome.type !== 'result') {
       throw new Violation(
         'I5',
         `command ${name.origin}.${name.place} must have a result, but its outcome is '${outcome.type}'`,
       )
+    }
     const { index } = outcome.result as Ordered
     this.#generationOf(replica)?.commands.onResponse(name, index)
     this.#group.confirm(replica, 'write', index, invokedAt)

@@ -28,8 +28,9 @@ export function applyRemote(
 ): number {
   const { sequences = [], keptUntilMs = 0 } = applied[client] ?? {}
   const isKept = context.now <= keptUntilMs
-  if (sequences.includes(sequence) || (isKept && sequence < (sequences.at(-1) ?? 0)))
+  if (sequences.includes(sequence) || (isKept && sequence < (sequences.at(-1) ?? 0))) {
     context.emit({ what: 'repeated', key: `${client}.${sequence}` })
+  }
   applied[client] = {
     sequences: [...sequences, sequence],
     keptUntilMs: Math.max(keptUntilMs, notAfterMs + graceMs),
@@ -81,10 +82,11 @@ export class RemoteClients {
     )
     if (replica === undefined || this.#sent.length === 0) return true
     this.#lastCopies = lateCopiesMax
-    for (let count = 0; count < lateCopiesMax; count++)
+    for (let count = 0; count < lateCopiesMax; count++) {
       this.#submit(replica, this.#random.pick(this.#sent), () => {
         this.#lastCopies = (this.#lastCopies as number) - 1
       })
+    }
     replica.settle()
     return false
   }
@@ -102,10 +104,11 @@ export class RemoteClients {
     const { census } = this.#group
     if (outcome.type === 'rejected') census.count('remote command: late copy rejected')
     else if (outcome.type === 'result' && outcome.result === sequence) census.count('remote command: result')
-    else if (outcome.type !== 'unknown')
+    else if (outcome.type !== 'unknown') {
       throw new Violation(
         'I5',
         `remote command ${client}.${sequence} has the outcome ${JSON.stringify(outcome)}`,
       )
+    }
   }
 }

@@ -49,8 +49,9 @@ export class Replica implements Subject, LoopListener {
     try {
       return new Replica(place, group)
     } catch (error) {
-      if ((error as Partial<QuorateError>).code === 'Malformed')
+      if ((error as Partial<QuorateError>).code === 'Malformed') {
         throw new Violation('storage', `node ${place.nodeid} cannot start: ${(error as Error).message}`)
+      }
       if (!isTooOld(error)) throw error
       group.programs.installNewest(place.nodeid)
       return new Replica(place, group)
@@ -155,12 +156,14 @@ export class Replica implements Subject, LoopListener {
 
   machineFailed(index: Index, { phase, name, error }: MachineFailure): void {
     if (error instanceof Violation) throw error
-    if (phase !== 'migration')
+    if (phase !== 'migration') {
       throw new Violation('machine', `'${name}' failed at entry ${index}: ${error}`, { cause: error })
-    if (!this.#group.workload.migrationsMayFail)
+    }
+    if (!this.#group.workload.migrationsMayFail) {
       throw new Violation('upgrade', `'${name}' failed with the state of entry ${index}: ${error}`, {
         cause: error,
       })
+    }
     this.#group.census.count('trial of a migration failed')
   }
 
@@ -185,8 +188,9 @@ export class Replica implements Subject, LoopListener {
       this.#place.exit()
       return
     }
-    if (reason !== 'storage')
+    if (reason !== 'storage') {
       throw new Violation('stopped', `node ${this.nodeid} has stopped (${reason}): ${cause.message}`)
+    }
     this.#place.exit()
   }
 

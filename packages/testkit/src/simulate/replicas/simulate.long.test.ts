@@ -182,9 +182,10 @@ const mistakes: readonly [option: Record<string, unknown>, says: RegExp][] = [
   [{ faults: { queueMessagesMax: [0] } }, /faults\.queueMessagesMax\[0\] must be an integer of at least 1/],
 ]
 
-for (const [option, says] of mistakes)
+for (const [option, says] of mistakes) {
   test(`simulate refuses the option ${JSON.stringify(option)}`, () =>
     refused(() => call(counter, { client, ...option }), says))
+}
 
 test('simulate refuses a call without a machine, options or client', () => {
   refused(() => call({}, { client }), /first argument must be a machine/)

@@ -135,8 +135,9 @@ export function simulate<State, Commands, Previous = undefined>(
     }
     steps += played.steps
     counts = addCounts(counts, played.counts)
-    for (const [kind, times] of [...played.statistics.entries(), ...played.events.entries()])
+    for (const [kind, times] of [...played.statistics.entries(), ...played.events.entries()]) {
       events[kind] = (events[kind] ?? 0) + times
+    }
   }
   if (lastUpgrade !== undefined && !hasSwitched) throw untestedUpgrade(machine, lastUpgrade)
 

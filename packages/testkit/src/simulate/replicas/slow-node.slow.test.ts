@@ -17,10 +17,12 @@ function testSlow(
   options: Partial<SlowNodeOptions> & Pick<SlowNodeOptions, 'slow'>,
   scenario: (run: SlowNodeRun) => void,
 ): void {
-  for (const delayMs of options.delayMs === undefined ? delaysMs : [options.delayMs])
-    for (let seed = 1; seed <= (isThorough ? 3 : 1); seed++)
+  for (const delayMs of options.delayMs === undefined ? delaysMs : [options.delayMs]) {
+    for (let seed = 1; seed <= (isThorough ? 3 : 1); seed++) {
       test(`${name} (node ${options.slow}, ${delayMs.join(' to ')} ms, seed ${seed})`, () =>
         scenario(new SlowNodeRun({ seed, part: 'disk', delayMs, ...options })))
+    }
+  }
 }
 
 function assertFewStalls(run: SlowNodeRun, forMs = diskRunMs): void {
@@ -28,7 +30,7 @@ function assertFewStalls(run: SlowNodeRun, forMs = diskRunMs): void {
   ok(run.stalledMs < forMs / 100, `the others were stalled for ${run.stalledMs} of ${forMs} ms`)
 }
 
-for (const options of [{ slow: 1 }, { slow: 3 }, { slow: 4, standbys: 1 }, { slow: 4, learners: 1 }])
+for (const options of [{ slow: 1 }, { slow: 3 }, { slow: 4, standbys: 1 }, { slow: 4, learners: 1 }]) {
   testSlow('a slow disk takes part again after a view change and a restart', options, (run) => {
     run.changeView()
     run.pass(30_000)
@@ -37,6 +39,7 @@ for (const options of [{ slow: 1 }, { slow: 3 }, { slow: 4, standbys: 1 }, { slo
     assertFewStalls(run)
     ok(run.replica(options.slow).state.active)
   })
+}
 
 // Node 1 ranks first, so it is the coordinator.
 for (const slow of [1, 3]) {
@@ -63,13 +66,15 @@ for (const slow of [1, 3]) {
   })
 }
 
-for (const slow of [1, 3, 4])
+for (const slow of [1, 3, 4]) {
   testSlow('node 4 replaces node 1 as a voter', { slow, standbys: 1 }, (run) => {
     run.changeVoters([2, 3, 4])
     assertFewStalls(run)
-    for (const { state } of run.group.replicas.values())
+    for (const { state } of run.group.replicas.values()) {
       equal(state.voters, { nodeids: [2, 3, 4], policy: 'majority' })
+    }
   })
+}
 
 for (const policy of ['majority', 'votequorum'] as const) {
   const options = { slow: 1, nodes: 2, policy, delayMs: [10_000, 10_000] } as const

@@ -71,8 +71,9 @@ export function startStranger(group: Group, place: Place): Subject {
     stopped(reason, cause) {
       if (cause instanceof Violation) throw cause
       // A stranger may stop only because it finds that it belongs to another group.
-      if (reason !== 'other-group')
+      if (reason !== 'other-group') {
         throw new Violation('stopped', `stranger ${nodeid} has stopped (${reason}): ${cause.message}`)
+      }
       place.exit()
     },
   }
@@ -100,8 +101,9 @@ export function repairStrangers(group: Group): boolean {
   const { setting, areStrangersRepaired, world } = group
   if (areStrangersRepaired || setting.strangers === 0) return false
   group.areStrangersRepaired = true
-  for (let nodeid = replicaCount(setting) + 1; nodeid <= nodeCount(setting); nodeid++)
+  for (let nodeid = replicaCount(setting) + 1; nodeid <= nodeCount(setting); nodeid++) {
     world.cause('crash', nodeid)
+  }
   return true
 }
 

@@ -61,8 +61,9 @@ export class TimePhase {
     yield* this.#heal()
     yield* this.#idle(60_000)
     Object.assign(this.#allowed, { behindMs: skewMs, aheadMs: skewMs })
-    if (this.#voters.length > 1)
+    if (this.#voters.length > 1) {
       this.#culprit = this.#random.pick(this.#random.oneIn(4) ? this.#nodes : this.#voters)
+    }
     const always = [
       ['time: a clock drifts in an idle group', this.#driftWhileIdle],
       ['time: the clock of the only writer drifts', this.#driftWhileWriting],
@@ -215,8 +216,9 @@ export class TimePhase {
     let outcome: string | undefined
     replica.submit('lease', [{ input: { key, ttlMs: forMs } }], (response) => {
       outcome = response.type
-      if (response.type === 'result')
+      if (response.type === 'result') {
         this.#checkTimeOfDay(response.result as number, fromMs, clock.rightWallMs())
+      }
     })
     replica.settle()
     while (outcome === undefined) yield
@@ -225,8 +227,9 @@ export class TimePhase {
 
   #checkTimeOfDay(shownMs: number, fromMs: number, toMs: number): void {
     const { behindMs, aheadMs } = this.#allowed
-    if (shownMs < fromMs - behindMs || shownMs > toMs + aheadMs)
+    if (shownMs < fromMs - behindMs || shownMs > toMs + aheadMs) {
       throw new Violation('I11', `one wrong clock has moved the time of day by ${shownMs - toMs} ms`)
+    }
   }
 
   // The world

@@ -47,8 +47,9 @@ function toggle(replica: Replica): void {
 export class HoldCheckingState extends ReplicatedState {
   override isMigratedBy(body: Entry['body']): body is Extract<Entry['body'], { type: 'view' }> {
     const isMigrated = super.isMigratedBy(body)
-    if (isMigrated && this.isUpgradeHeld)
+    if (isMigrated && this.isUpgradeHeld) {
       throw new Violation('upgrade', `entry ${this.index + 1} raises the version, although upgrades are held`)
+    }
     return isMigrated
   }
 }

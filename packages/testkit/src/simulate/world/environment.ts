@@ -64,8 +64,9 @@ export class Environment {
 /** Returns the FNV-1a hash of the bytes, with 32 bits. */
 export function hashBytes(bytes: Uint8Array): number {
   let hash = 0x811c9dc5
-  for (let index = 0; index < bytes.length; index++)
+  for (let index = 0; index < bytes.length; index++) {
     hash = Math.imul(hash ^ (bytes[index] as number), 0x01000193)
+  }
   return hash
 }
 

@@ -57,8 +57,9 @@ export class Network {
     const daemon = this.#daemons[place] as Daemon
     if (!daemon.alive) return
     const { random } = this.#environment
-    for (const [other, ignored] of this.#deafTo.entries())
+    for (const [other, ignored] of this.#deafTo.entries()) {
       if (other !== place && random.oneIn(2)) ignored.add(daemon)
+    }
     this.#environment.count('connection became one-way', daemon.nodeid)
     this.refresh()
   }

@@ -44,9 +44,11 @@ export class Node {
   /** Starts a new process. It joins the group as soon as a daemon runs. */
   start(): void {
     const { traits } = this.#environment
-    if (this.#pidIsFree && this.#environment.random.oneIn(traits.pidReuseOneIn))
+    if (this.#pidIsFree && this.#environment.random.oneIn(traits.pidReuseOneIn)) {
       this.#environment.count('process id used again')
-    else this.#pid += 1
+    } else {
+      this.#pid += 1
+    }
     this.#lives += 1
     this.#environment.count('process started')
     const self = { nodeid: this.nodeid, pid: this.#pid }

@@ -106,8 +106,9 @@ export class Process {
       if (this.#sources[(first + each) % length]?.() !== true) continue
       this.settle()
       const { drawPauseUs } = this.#node
-      if (drawPauseUs !== null && this.isIdle && this.timerUs > nowUs)
+      if (drawPauseUs !== null && this.isIdle && this.timerUs > nowUs) {
         this.hungUntilUs = nowUs + drawPauseUs()
+      }
       return true
     }
     return false

@@ -131,8 +131,9 @@ export default ({ seed }: { readonly seed: number }) =>
     faults: chooseFaults(),
     invariant: ({ seats, sold }) => seats.size < sold && 'a sold seat is free again',
     check({ sold, seats }) {
-      if (bug === 'mails twice' && mailCount > sold)
+      if (bug === 'mails twice' && mailCount > sold) {
         throw new Error(`${seats.first()?.[0]} has got two mails`)
+      }
     },
     ...(expected !== undefined && { expectedErrors: [new RegExp(expected)] }),
   })

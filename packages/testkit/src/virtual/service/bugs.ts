@@ -14,8 +14,9 @@ const programmingErrors = [TypeError, ReferenceError, RangeError, SyntaxError, A
 
 /** A handler may throw to fail its attempt. So only these errors count as its bugs, also as the cause of another. */
 function isProgrammingError(error: unknown, causesLeft = 8): boolean {
-  if (error instanceof QuorateError)
+  if (error instanceof QuorateError) {
     return ['BadOption', 'InvalidInput', 'Unserializable'].includes(error.code)
+  }
   // `fetch` reports a network failure as a TypeError.
   if (!(error instanceof Error) || error.message === 'fetch failed') return false
   if (programmingErrors.some((kind) => error instanceof kind)) return true
@@ -36,8 +37,9 @@ export class Bugs {
     replica.on('warning', (warning) => this.#takeWarning(warning))
     replica.on('stopped', ({ error }) => this.report('A replica has stopped', inspect(error)))
     replica.on('effect-failed', ({ name, cause }) => {
-      if (isProgrammingError(cause))
+      if (isProgrammingError(cause)) {
         this.report(`The handler of the effect '${name}' has a bug`, inspect(cause))
+      }
     })
   }
 
@@ -48,15 +50,18 @@ export class Bugs {
 
   /** Call this at the end of a run. */
   checkProblems({ timeline }: OpenNode<Machine>): void {
-    for (const { facts, message } of timeline.since(0))
-      if (facts['code'] === 'check-failed')
+    for (const { facts, message } of timeline.since(0)) {
+      if (facts['code'] === 'check-failed') {
         this.report('A function given to addProblems has thrown an error', message)
+      }
+    }
   }
 
   /** Fails the run, unless the test expects the error. */
   report(headline: string, details: string): void {
-    if (!this.#expected.some((pattern) => `${headline}\n${details}`.search(pattern) >= 0))
+    if (!this.#expected.some((pattern) => `${headline}\n${details}`.search(pattern) >= 0)) {
       this.#fail(new RunFailure(headline, details))
+    }
   }
 
   #takeWarning(warning: Warning): void {
@@ -68,8 +73,9 @@ export class Bugs {
         break
       }
       case 'leading-failed':
-        if (isProgrammingError(warning.error))
+        if (isProgrammingError(warning.error)) {
           this.report('A function given to whileLeading has a bug', inspect(warning.error))
+        }
         break
       case 'diverged':
       case 'states-differ':

@@ -104,8 +104,9 @@ export class EventLoop implements ClusterClock {
       const fail = (error: unknown): void => end(() => reject(error))
       const turn = (): void => {
         if (isOver) return
-        if (this.#outside.length > 0)
+        if (this.#outside.length > 0) {
           return void Promise.all(this.#outside.splice(0)).then(() => nextTurn(turn))
+        }
         nextTurn(turn)
         this.#step()
       }
@@ -121,8 +122,9 @@ export class EventLoop implements ClusterClock {
     const { nextMs } = this.#timers
     const ready = nextMs <= this.#nowMs ? undefined : this.#ready.shift()
     if (ready === undefined) {
-      if (nextMs === Number.POSITIVE_INFINITY)
+      if (nextMs === Number.POSITIVE_INFINITY) {
         throw new Error('The simulation waits for something that never happens')
+      }
       this.#nowMs = Math.max(this.#nowMs, nextMs)
       this.current = this.root
       this.#timers.take()?.()

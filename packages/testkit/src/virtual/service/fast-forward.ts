@@ -34,8 +34,9 @@ export async function fastForward(cluster: ServiceCluster): Promise<boolean> {
   const waits = new Map<string, number>()
   const { replica } = cluster.service(1)
   const advanceWhile = async (holds: () => boolean, msMax: number): Promise<void> => {
-    for (let ms = 0; ms < msMax && clock.steps < lastStep && holds(); ms += settleMs)
+    for (let ms = 0; ms < msMax && clock.steps < lastStep && holds(); ms += settleMs) {
       await clock.advance(settleMs)
+    }
   }
   const isPerforming = (): boolean => [...replica.admin.effects()].some(({ nodeid }) => nodeid !== null)
   let lastKey = ''

@@ -115,11 +115,12 @@ export const faults: Readonly<Record<ServiceFault, Fault>> = {
       // The node must notice it within the documented time. Its clients then get some seconds to leave.
       const ms = Math.max(15_000, 3 * cluster.failureDetectionMs, deadlineMs) + 8_000
       await cluster.clock.advance(ms)
-      if (await cluster.isReady(nodeid))
+      if (await cluster.isReady(nodeid)) {
         throw new RunFailure(
           'A node that hears nothing is ready',
           `The daemon of node ${nodeid} has hung for ${ms} ms`,
         )
+      }
     },
   },
   /** As after the death of a host that does not run the service. */
@@ -161,8 +162,9 @@ export const faults: Readonly<Record<ServiceFault, Fault>> = {
         cluster
           .callNode(nodeid, () => section.change({ [name]: to }, {}, {}))
           .catch((error) => {
-            if (error.code === 'CommandFailed')
+            if (error.code === 'CommandFailed') {
               bugs.report('onSettings has thrown an error', inspect(error.cause))
+            }
             // `onSettings` may reject a value.
             else if (!(error instanceof Rejection)) throw error
           })
@@ -174,8 +176,9 @@ export const faults: Readonly<Record<ServiceFault, Fault>> = {
   reset: onConnections((socket) => socket.reset()),
   /** Loses the requests, the responses or both, for good. */
   silence: onConnections((socket, { random }) => {
-    for (const end of random.pick([[socket], [socket.peer], [socket, socket.peer]]))
+    for (const end of random.pick([[socket], [socket.peer], [socket, socket.peer]])) {
       if (end) end.isMuted = true
+    }
   }),
   /** The requests or the responses arrive up to 20 s late, long after the client has sent them elsewhere. */
   delay: onConnections((socket, { random, cluster: { clock } }) => {

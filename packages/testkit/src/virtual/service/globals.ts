@@ -27,8 +27,9 @@ let isInstalled = false
 
 /** @throws {Error} another simulation runs in this process */
 export function replaceGlobals(next: World): Disposable {
-  if (world !== null)
+  if (world !== null) {
     throw new Error('A process can run only one simulation at a time. Await the previous one')
+  }
   if (!isInstalled) install()
   // The traps must wrap the replacements, which never call the original during a simulation.
   if (isWorker()) trapModules()
@@ -78,8 +79,9 @@ function install(): void {
 
 /** An HTTP server looks for slow requests on real time. That timer would disturb a run, and keep it in memory. */
 function stopRealTimers(this: http.Server): void {
-  for (const key of Object.getOwnPropertySymbols(this))
+  for (const key of Object.getOwnPropertySymbols(this)) {
     if (key.description === 'http.server.connectionsCheckingInterval') Reflect.get(this, key)?.close()
+  }
 }
 
 const connect = ({ tcp }: World, to: number | { readonly port: number | string }): unknown =>

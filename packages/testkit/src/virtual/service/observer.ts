@@ -88,8 +88,9 @@ export class Observer {
         this.attempts.push({ atMs: performance.now(), text, key, attempt })
       }
     }
-    for (let version: Replica | undefined = replica; version !== undefined; version = version.previous)
+    for (let version: Replica | undefined = replica; version !== undefined; version = version.previous) {
       version.subscribe(look, () => {})
+    }
   }
 
   /** The last check of a run. Digests also cover what the transcript does not compare: results, timers and effects. */
@@ -99,8 +100,9 @@ export class Observer {
     await cluster.until('all nodes have applied the same entries', () =>
       agree(({ replica }) => replica.status.applied),
     )
-    if (!agree(({ replica }) => replica.admin.inspect(0).digest))
+    if (!agree(({ replica }) => replica.admin.inspect(0).digest)) {
       throw RunFailure.diverged(['Their results, timers or effects differ.'])
+    }
     for (const node of nodes) this.bugs.checkProblems(node)
     // A bug that was found just now must end the run before it passes.
     await cluster.clock.advance(1_000)
@@ -115,7 +117,8 @@ export class Observer {
   #takeRecord(record: HistoryRecord): void {
     const { kind, outcome } = record
     this.#coverage.record(record)
-    if (kind === 'command' && outcome.status === 'failed')
+    if (kind === 'command' && outcome.status === 'failed') {
       this.bugs.reportCommand(fullName(record), outcome.error)
+    }
   }
 }

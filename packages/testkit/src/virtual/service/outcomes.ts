@@ -66,8 +66,9 @@ export class Outcomes {
       const times = applied.filter((each) => each.name === name && each.caller !== undefined).length
       const violation = `The group has applied '${name}' ${times} times. But of its ${submitted} calls, ${succeeded} have succeeded, and ${unapplied} have failed as 'unapplied'`
       if (times < succeeded) return violation
-      if (times > submitted - unapplied + slack)
+      if (times > submitted - unapplied + slack) {
         return `${violation}.\nThe simulation counts only the calls of a caller's 'client'. If another client submits '${name}', use 'client' there, too`
+      }
     }
     return undefined
   }

@@ -101,14 +101,16 @@ export async function shrink(first: FailedPlan, play: () => unknown, budgetMs: n
   }
 
   await drop('faults')
-  if (smallest.plan.isUpgraded && !smallest.plan.faults.some(({ name }) => name === 'upgrade'))
+  if (smallest.plan.isUpgraded && !smallest.plan.faults.some(({ name }) => name === 'upgrade')) {
     await attempt({ isUpgraded: false })
+  }
   if (first.needsCallers) return smallest
   await drop('callers')
-  for (let isShorter = true; isShorter && smallest.plan.durationMs > durationMsMin; )
+  for (let isShorter = true; isShorter && smallest.plan.durationMs > durationMsMin; ) {
     isShorter = await attempt({
       durationMs: Math.max(durationMsMin, Math.floor(smallest.plan.durationMs / 4)),
     })
+  }
   return smallest
 }
 

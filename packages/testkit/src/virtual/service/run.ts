@@ -143,8 +143,9 @@ export class Run<S extends AnyService> implements SimulatedRun {
 
   /** A node that has returned may still apply the costly commands that it has missed. */
   async #catchUp(): Promise<void> {
-    for (const nodeid of this.cluster.nodes)
+    for (const nodeid of this.cluster.nodes) {
       await this.cluster.callNode(nodeid, ({ replica }) => replica.barrier({ deadlineMs: 120_000 }))
+    }
   }
 
   get #elapsedMs(): number {
@@ -170,8 +171,9 @@ export class Run<S extends AnyService> implements SimulatedRun {
   // ---- The callers
 
   async #startCallers(): Promise<void> {
-    for (const [name, caller] of Object.entries(this.#options.callers))
+    for (const [name, caller] of Object.entries(this.#options.callers)) {
       this.#actors.push(await this.#prepare(name, caller))
+    }
     this.#startMs = this.cluster.clock.monotonicMs()
     for (const actor of this.#planned) actor.process.deliver(() => void this.#keepActing(actor))
   }
@@ -267,11 +269,12 @@ export class Run<S extends AnyService> implements SimulatedRun {
   #failCall(name: string, error: ServiceError): void {
     const { code, outcome, message } = error
     this.#note(`${name} fails with ${code} (${outcome}): ${message}`)
-    if (!this.isHarsh && !bugCodes.includes(code) && !message.includes(' responded: internal, '))
+    if (!this.isHarsh && !bugCodes.includes(code) && !message.includes(' responded: internal, ')) {
       throw new RunFailure(
         `A call has failed with ${code}, although a majority was reachable`,
         inspect(error),
       )
+    }
   }
 
   // ---- The faults
@@ -283,8 +286,9 @@ export class Run<S extends AnyService> implements SimulatedRun {
 
   #isPossible(name: ServiceFault): boolean {
     if (name === 'upgrade') return this.#service.machine.previous !== undefined
-    if (name === 'settings')
+    if (name === 'settings') {
       return [...this.#service.machine.functions.reducers.keys()].some(isSettingsCommand)
+    }
     if (name === 'long-client-pause' && !this.isHarsh) return false
     if (name === 'burst') return this.#actors.some(({ caller }) => caller.burst)
     return faults[name].target !== 'client' || this.#actors.length > 0

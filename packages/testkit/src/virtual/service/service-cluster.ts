@@ -188,8 +188,9 @@ export class ServiceCluster<M extends Machine = Machine> extends VirtualCluster<
 
   /** Lets all nodes hear the ring this late, until `repair`. */
   delayRing(ms: number): void {
-    for (const [nodeid, process] of this.#processes)
+    for (const [nodeid, process] of this.#processes) {
       process.lagMs = ms + (nodeid === this.#options.laggingNode ? lagMs : 0)
+    }
   }
 
   /** Cuts a node off from the others, but not from its clients. Resolves when Corosync has noticed it. */
@@ -215,8 +216,9 @@ export class ServiceCluster<M extends Machine = Machine> extends VirtualCluster<
 
   /** Loses all that is sent on the current connections of a process, as a firewall that has forgotten them. */
   loseConnections(process: VirtualProcess): void {
-    for (const socket of this.listConnections(process))
+    for (const socket of this.listConnections(process)) {
       for (const end of [socket, socket.peer]) if (end) end.isMuted = true
+    }
   }
 
   /** Suspends the host of a client. Its monotonic clock stops, and its connections are lost. */
@@ -265,8 +267,9 @@ export class ServiceCluster<M extends Machine = Machine> extends VirtualCluster<
 
   /** Lets time pass until a condition holds. @throws {Error} it does not within `msMax` of virtual time */
   async until(what: string, holds: () => boolean, msMax: number = 120_000): Promise<void> {
-    for (const endMs = this.clock.monotonicMs() + msMax; !holds(); await this.clock.advance(20))
+    for (const endMs = this.clock.monotonicMs() + msMax; !holds(); await this.clock.advance(20)) {
       if (this.clock.monotonicMs() > endMs) throw new Error(`Not within ${msMax / 1000} s: ${what}`)
+    }
   }
 
   async #open(ports: VirtualPorts, process: VirtualProcess): Promise<OpenNode<M>> {

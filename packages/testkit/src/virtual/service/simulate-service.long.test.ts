@@ -41,10 +41,11 @@ for (const place of [
   'whileLeading',
   'the seventh day',
   'a cause',
-])
+]) {
   test(`a TypeError in ${place} fails the run, with its place in the source`, async () => {
     match(await play(place), new RegExp(`TypeError: a bug in ${place}\n.*broken-services.test-support`))
   })
+}
 
 test('a TypeError in addProblems fails the run', async () => {
   match(await play('addProblems'), 'a bug in addProblems')

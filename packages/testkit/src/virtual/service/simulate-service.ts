@@ -31,10 +31,11 @@ export async function simulateService<S extends AnyService>(
   service: S,
   options: SimulateServiceOptions<S>,
 ): Promise<SimulationResult> {
-  if (!isWorker())
+  if (!isWorker()) {
     throw new Error(
       'simulateService needs its own process. Call it in the default export of a file, and pass that file to runSimulation',
     )
+  }
   const { seed, node } = options
   const plan = findGivenPlan() ?? createPlan(service, options)
   const observer = new Observer(service.machine, options as SimulateServiceOptions<AnyService>)
@@ -85,10 +86,11 @@ function createPlan<S extends AnyService>({ machine }: S, options: SimulateServi
   failOnProblem('simulateService: ', unknownName(names ?? [], Object.keys(faults), 'fault '))
   const hasPrevious = machine.previous !== undefined
   const isUpgraded = names?.includes('upgrade') ?? (hasPrevious && seed % 2 === 1)
-  if (isUpgraded && !hasPrevious)
+  if (isUpgraded && !hasPrevious) {
     throw new TypeError(
       `simulateService cannot play the fault 'upgrade', because version ${machine.version} of the machine has no 'previous'. Add it, or remove the fault`,
     )
+  }
   return { callers: Object.keys(callers), faults: null, isUpgraded, durationMs }
 }
 

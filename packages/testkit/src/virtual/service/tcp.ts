@@ -66,8 +66,9 @@ export class VirtualSocket extends Duplex {
 
   /** Lets both ends fail, and loses what is in flight. */
   reset(): void {
-    for (const end of [this, this.peer])
+    for (const end of [this, this.peer]) {
       if (end !== null) end.#deliver(() => end.destroy(failure('read', 'ECONNRESET')))
+    }
   }
 
   override _read(): void {
@@ -134,8 +135,9 @@ export class VirtualSocket extends Duplex {
 
   #noteActivity(): void {
     this.#cancelTimeout?.()
-    if (this.timeout > 0 && !this.destroyed)
+    if (this.timeout > 0 && !this.destroyed) {
       this.#cancelTimeout = this.owner.setTimer(this.timeout, () => this.emit('timeout'))
+    }
   }
 }
 
@@ -245,10 +247,11 @@ export class Tcp implements Disposable {
   }
 
   #open(owner: VirtualProcess, allowHalfOpen: boolean): VirtualSocket {
-    if (!this.#owners.has(owner))
+    if (!this.#owners.has(owner)) {
       owner.onKill(() => {
         for (const socket of this.listSockets(owner)) socket.abandon()
       })
+    }
     this.#owners.add(owner)
     const socket = new VirtualSocket(this, owner, allowHalfOpen)
     this.#unclosed.add(socket)

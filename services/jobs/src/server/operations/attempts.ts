@@ -79,8 +79,9 @@ export const attemptWatches = {
       const { applications } = call.context
       // After this status, clients ask another node.
       if (!applications.arePermitted) throw new RequestError(503, 'no-handlers', noHandlers)
-      if (applications.isDraining)
+      if (applications.isDraining) {
         throw new RequestError(503, 'draining', 'This node is draining. Ask another node')
+      }
       const obstacle = applications.findObstacle(call.identity, handlers)
       if (obstacle !== null) throw new RequestError(503, 'too-many-handlers', `${obstacle}. Ask another node`)
       // An assignment must not be dropped. The node's concurrency bounds this list.
@@ -108,12 +109,13 @@ export const attemptWatches = {
 const noHandlers = 'This node runs no jobs with handlers, because of its --job-kinds. Ask another node'
 
 function checkNode(assigner: number, own: number): void {
-  if (assigner !== own)
+  if (assigner !== own) {
     throw new RequestError(
       421,
       'not-here',
       `Only node ${assigner} knows this attempt, and this is node ${own}. Try a new connection`,
     )
+  }
 }
 
 function rejectEnded(run: number): never {

@@ -105,8 +105,9 @@ export const runWatches = {
 /** @throws {RequestError} `not-found`, also for the run of a foreign job */
 function runOf({ runs }: ReadonlyJobsState, id: number, identity: Identity): Run {
   const run = runs.get(runKey(id))
-  if (run === undefined || !new Scope(identity, 'jobs').has(run.job))
+  if (run === undefined || !new Scope(identity, 'jobs').has(run.job)) {
     throw new RequestError(404, 'not-found', `There is no run ${id}. Its record may have been deleted`)
+  }
   return run
 }
 

@@ -106,8 +106,9 @@ export const scheduleWatches = {
         for (const _ of since.changes(nodes)) return [null]
         function* listNames({ changes }: Since): Iterable<string> {
           for (const { key } of changes(jobs)) if (scope.has(key)) yield key
-          for (const { before, after = before } of changes(runs))
+          for (const { before, after = before } of changes(runs)) {
             if (after && scope.has(after.job)) yield after.job
+          }
         }
         return reportNames(listNames(since))
       }

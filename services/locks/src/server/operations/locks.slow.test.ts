@@ -63,8 +63,9 @@ test('an exclusive lock has no sharers, even if its owner also acquires it in sh
   const session = await nodes.openSession()
   await nodes.acquire(session, 'reentered')
   const wants = [{ mode: 'shared', lock: 'reentered' }]
-  for (const id of ['1', '2'])
+  for (const id of ['1', '2']) {
     is((await nodes.acquire(session, id, { wants, reentrant: true })).body.status, 'granted')
+  }
   const { holders, sharers } = (await nodes.query('get', { lock: 'reentered' })).body
   equal([holders.length, sharers], [3, 0])
 })
@@ -82,10 +83,11 @@ test('names may be long, and contain any characters', async ({ nodes }) => {
 
 test('locks are listed by prefix, in pages', async ({ nodes }) => {
   const session = await nodes.openSession()
-  for (const lock of ['list/1', 'list/2', 'list/3', 'lisu'])
+  for (const lock of ['list/1', 'list/2', 'list/3', 'lisu']) {
     await nodes.acquire(session, lock.replace('/', '-'), {
       wants: [{ mode: 'exclusive', lock }],
     })
+  }
   const names = async (page: object): Promise<unknown[]> => {
     const { body } = await nodes.query('list', { prefix: 'list/', ...page })
     return [...body.items.map(({ lock }: { lock: string }) => lock), body.cursor]
@@ -143,10 +145,12 @@ test('each holder of a shared lock has a valid token', async ({ nodes }) => {
   const session = await nodes.openSession()
   const wants = [{ mode: 'shared', lock: 'shared' }]
   const tokens: number[] = []
-  for (let id = 0; id < 30; id++)
+  for (let id = 0; id < 30; id++) {
     tokens.push((await nodes.acquire(session, `${id}`, { wants })).body.tokens.shared)
-  for (const token of [tokens[0], tokens.at(-1)])
+  }
+  for (const token of [tokens[0], tokens.at(-1)]) {
     is((await nodes.query('validate', { lock: 'shared', token })).body, true)
+  }
   is((await nodes.query('list', { prefix: 'shared' })).body.items[0].holders.length, 10)
   is((await nodes.query('get', { lock: 'shared' })).body.holders.length, 30)
 })

@@ -229,8 +229,9 @@ test('a node without a majority does not confirm a grant or a token, even for a 
     for (const [name, input] of [
       ['request', { session: 's', id: 'x' }],
       ['validate', { lock: 'x', token: 1 }],
-    ] as const)
+    ] as const) {
       is((await nodes.ask('POST', `/queries/locks/${name}?stale=true`, input)).status, 503, name)
+    }
   } finally {
     await nodes.close()
   }

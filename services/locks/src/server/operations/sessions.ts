@@ -164,10 +164,13 @@ export const sessionWatches = {
         // Each loss changes the record of the session.
         for (const table of [sessions, ended]) table.get(session)
         const losses = []
-        for (const { events } of since?.entries() ?? [])
-          for (const event of events as readonly LockEvent[])
-            if (event.session === session && (event.type === 'lost' || event.type === 'session-ended'))
+        for (const { events } of since?.entries() ?? []) {
+          for (const event of events as readonly LockEvent[]) {
+            if (event.session === session && (event.type === 'lost' || event.type === 'session-ended')) {
               losses.push(event)
+            }
+          }
+        }
         return since === null || losses.length > lossesMax ? [{ type: 'check' as const }] : losses
       }
     },

@@ -68,8 +68,9 @@ export class SettingsSchema {
     this.fields = listFields(standard)
     this.defaults = this.#collect((name) => this.fields.get(name)?.default)
     const again = validate(standard, this.defaults)
-    if (again.issues !== undefined)
+    if (again.issues !== undefined) {
       badOption(`the defaults of settings are not valid: ${describeIssues(again.issues)}`)
+    }
     const converted = this.#findDifferent(this.defaults, again.values)
     if (converted !== undefined) badOption(`settings.${converted}: ${convertsAgain}`)
   }
@@ -82,8 +83,9 @@ export class SettingsSchema {
    */
   merge(before: SettingValues, changes: Fields): MergedSettings {
     const rejected = new Map<string, string>()
-    for (const name of Object.keys(changes))
+    for (const name of Object.keys(changes)) {
       if (!this.fields.has(name)) rejected.set(name, 'there is no such setting')
+    }
     const validateWith = (names: readonly string[]): Validation =>
       this.#validate(this.#collect((name) => (names.includes(name) ? changes : before)[name]))
     for (;;) {
@@ -96,8 +98,9 @@ export class SettingsSchema {
       const blamed = names.filter(
         (name) => issues.some((issue) => issue.name === name) && validateWith([name]).issues,
       )
-      for (const name of blamed.length > 0 ? blamed : names)
+      for (const name of blamed.length > 0 ? blamed : names) {
         rejected.set(name, issues.find((issue) => issue.name === name)?.message ?? describeIssues(issues))
+      }
     }
   }
 
@@ -129,9 +132,11 @@ export class SettingsSchema {
   #validate(given: SettingValues): Validation {
     const result = validate(this.standard, given)
     if (result.issues !== undefined) return result
-    for (const [name, field] of this.fields)
-      if (!isValue(result.values[name]) || typeof result.values[name] !== typeof field.default)
+    for (const [name, field] of this.fields) {
+      if (!isValue(result.values[name]) || typeof result.values[name] !== typeof field.default) {
         return { issues: [{ name, message: `it must be a ${typeof field.default}` }] }
+      }
+    }
     const again = validate(this.standard, result.values)
     if (again.issues !== undefined) return again
     const converted = this.#findDifferent(result.values, again.values)
@@ -201,11 +206,13 @@ function listFields(schema: Schema): Map<string, SettingField> {
     names.map((name) => {
       const initial = defaults.values[name]
       const { type, description = '', advanced, enum: choices = [] } = properties[name] ?? {}
-      if (!/^[A-Za-z]\w*$/.test(name))
+      if (!/^[A-Za-z]\w*$/.test(name)) {
         badOption(`settings.${name} needs a name of letters, digits and underscores, with a letter in front`)
+      }
       if (initial === undefined) needsDefault(name)
-      if (!isValue(initial))
+      if (!isValue(initial)) {
         badOption(`settings.${name} must be a number, a boolean or a string (got ${inspect(initial)})`)
+      }
       const exactType = (type === 'integer' ? type : typeof initial) as SettingField['type']
       return [
         name,

@@ -81,12 +81,15 @@ export class Readers<Reader> {
         this.delete(reader)
       }
     }
-    for (const [field, readers] of this.#ofFields)
+    for (const [field, readers] of this.#ofFields) {
       if (readers.size === 0) this.#ofFields.delete(field)
       else if (field === null || !hasSame(earlier, state, field)) take(readers)
-    for (const [field, orders] of this.#ofTables)
-      if (earlier[field] !== state[field])
+    }
+    for (const [field, orders] of this.#ofTables) {
+      if (earlier[field] !== state[field]) {
         findInTable(orders, treeOf(earlier[field]), treeOf(state[field]), take)
+      }
+    }
     return taken
   }
 }
@@ -102,8 +105,9 @@ function findInTable<Reader>(
     for (const [order, readers] of orders) if (readers.isEmpty) orders.delete(order)
     const key: string | undefined = orders.size === 0 ? undefined : keys.next().value
     if (key === undefined) return
-    for (const [order, readers] of orders)
+    for (const [order, readers] of orders) {
       for (const item of listPlaces(order, key, earlier, tree)) take(readers.find(item))
+    }
   }
   for (const readers of orders.values()) take(readers.find())
 }

@@ -55,9 +55,10 @@ class Stage {
     this.write(({ rows, other }) => {
       if (below(60) === 0) rows.clear()
       if (below(5) === 0) other.set(key(), below(2))
-      for (let left = writes; left > 0; left--)
+      for (let left = writes; left > 0; left--) {
         if (below(3) === 0) rows.delete(key())
         else rows.set(key(), { owner: below(20), tags: [`${below(9)}`, `${below(9)}`], count: below(2) })
+      }
     })
   }
 }
@@ -103,7 +104,7 @@ test('the cases cover each member of a table that reads', () => {
 for (const [name, bytesMax] of [
   ['with room for the ranges', 2 ** 30],
   ['without', 0],
-] as const)
+] as const) {
   test(`a change concerns each reader whose result it changes, ${name}`, () => {
     for (const [seed, keyCount] of [5, 40, 300].entries()) {
       const stage = new Stage(seed, keyCount)
@@ -114,8 +115,9 @@ for (const [name, bytesMax] of [
         results.set(read, recorded.result)
         readers.add(read, recorded.reads)
       }
-      for (const create of Object.values({ ...reads, ...stateReads }))
+      for (const create of Object.values({ ...reads, ...stateReads })) {
         for (let count = 0; count < 3; count++) add(create(stage, stage.key(), stage.below(20)))
+      }
       for (let step = 0; step < 120; step++) {
         const earlier = stage.state
         stage.change(stage.below(4))
@@ -125,6 +127,7 @@ for (const [name, bytesMax] of [
       }
     }
   })
+}
 
 test('a write concerns no other readers', () => {
   const stage = new Stage(1, 1)
@@ -168,8 +171,9 @@ test('a huge change concerns all readers of its table, and no others', () => {
   const stage = new Stage(1, 1)
   const readers = new Readers<string>(2 ** 30)
   const earlier = stage.state
-  for (const name of ['rows', 'other'] as const)
+  for (const name of ['rows', 'other'] as const) {
     readers.add(name, recordReads(earlier, (state) => state[name].get('z')).reads)
+  }
   stage.write(({ other }) => {
     for (let key = 0; key <= 10_000; key++) other.set(`${key}`, 0)
     other.set('z', 0)
@@ -232,11 +236,12 @@ test('the ids of selections differ by table, index and bounds', () => {
 
 test('rows with a limit, and a new table, are no selection', () => {
   const { rows } = new Stage(1, 1).state
-  for (const value of [rows.prefix('a', { limit: 1 }), new Table()])
+  for (const value of [rows.prefix('a', { limit: 1 }), new Table()]) {
     throws(
       () => Selection.of(value),
       (error: { code: string }) => error.code === 'BadOption',
     )
+  }
   for (const value of [null, undefined, 1, [...rows]]) is(Selection.of(value), null)
 })
 

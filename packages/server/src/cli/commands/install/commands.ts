@@ -127,13 +127,15 @@ async function install(
   const newAccess = checkAccess(service, allowsRoot)
   const status = await checkRemainingVoters('install', shell)
   if (status !== null) checkBuild(own, status, shell)
-  for (const path of protectSettings(paths.settings))
+  for (const path of protectSettings(paths.settings)) {
     shell.problem(plain(`Other users had access to ${path}. Now only root has. Replace any secret in it`))
+  }
   await addUser(service)
   if (newAccess !== null) shell.problem(newAccess)
   const generated = formatFiles(service, process.execPath)
-  if (`${readIfExists(paths.cli)}` !== generated[paths.cli])
+  if (`${readIfExists(paths.cli)}` !== generated[paths.cli]) {
     shell.problem(`The service uses Node.js ${process.version} from ${process.execPath}`)
+  }
   using _ = noteInterruption(shell, 'The installation is not complete. Repeat this command')
   keepInstalled(service, build)
   await writeFiles(service, { [paths.build]: build, ...generated })
@@ -144,8 +146,9 @@ async function install(
     const reason = plain(`The new build does not start: ${start.reason}`)
     throw new CliError(1, `${reason}\n${outcome}. See "journalctl --unit=${name}"`)
   }
-  if (start.state === 'blocked')
+  if (start.state === 'blocked') {
     throw new CliError(1, plain(`The build runs, but its node is ${start.reason}. See "${name} status"`))
+  }
   return start
 }
 
@@ -198,9 +201,9 @@ const overrule = (verb: Verb, { name }: Shell): string =>
 
 /** Says that the group still counts on a node that was uninstalled. @param status its last one */
 function noteVote(status: Status | null, { name, problem }: Shell): void {
-  if (status === null)
+  if (status === null) {
     problem(`The node was not working, and its group may need it. See "${name} status" on another host`)
-  else if (status.voters.nodeids.includes(status.node)) {
+  } else if (status.voters.nodeids.includes(status.node)) {
     const step =
       status.voters.policy === 'majority'
         ? `run "${name} members remove ${status.node}" on another host`
@@ -213,18 +216,20 @@ function noteVote(status: Status | null, { name, problem }: Shell): void {
 
 /** @throws {CliError} the build is too old for the data, or it is new on this host and crashes on another */
 function checkBuild({ machineVersion, version }: BuildVersions, status: Status, shell: Shell): void {
-  if (machineVersion < status.upgrade.machineVersion)
+  if (machineVersion < status.upgrade.machineVersion) {
     throw new CliError(
       1,
       `The group already runs version ${status.upgrade.machineVersion}, and the build ${version} has only version ${machineVersion}. Install a corrected build of the newer version`,
     )
+  }
   const same = status.nodes.filter((each) => each.version === version)
   const crashing = same.find(({ problems }) => problems.some(({ code }) => code === 'crashes'))
-  if (crashing !== undefined && !same.some(({ node }) => node === status.node))
+  if (crashing !== undefined && !same.some(({ node }) => node === status.node)) {
     throw new CliError(
       1,
       `This build keeps crashing on node ${crashing.node}: see "${shell.name} status". ${overrule('install', shell)}`,
     )
+  }
 }
 
 /**
@@ -246,8 +251,9 @@ async function putBack(service: InstalledService, failed: string, shell: Shell):
   shell.problem('The new build has failed. Trying the old one')
   renameSync(replaced, build)
   const start = await restartService(shell)
-  if (start.state !== 'failed')
+  if (start.state !== 'failed') {
     return `The old build runs again${start.state === 'blocked' ? plain(`, but its node is ${start.reason}`) : ''}`
+  }
   keepInstalled(service, failed)
   replaceFile(build, failed, 0o755)
   return `${plain(`Neither does the old one: ${start.reason}`)}\n${retry}`

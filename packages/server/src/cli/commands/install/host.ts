@@ -52,14 +52,17 @@ export function checkExistingData(path: string, serviceUid: number | undefined):
 /** @throws {CliError} this is not root on a host with systemd, or something else on the host has the service's name */
 export async function checkOwnership(service: InstalledService): Promise<void> {
   const { name, group } = service
-  for (const each of [name, group])
-    if (!/^[a-z][a-z0-9-]{0,30}$/.test(each))
+  for (const each of [name, group]) {
+    if (!/^[a-z][a-z0-9-]{0,30}$/.test(each)) {
       fail(
         `A user and folders get the name of the service. So it must start with a letter, and have up to 31 lower-case letters, digits and dashes (got '${each}'). Change the options name and group of serve`,
       )
+    }
+  }
   if (process.getuid?.() !== 0) fail('Run this command as root')
-  if (!existsSync('/run/systemd/system'))
+  if (!existsSync('/run/systemd/system')) {
     fail('This command needs systemd. Elsewhere, let your init system run this file with --storage')
+  }
   const paths = locateFiles(service)
   const user = await findUser(name)
   const isForeign = (path: string): boolean => readIfExists(path)?.includes(formatMark(name)) === false
@@ -79,28 +82,33 @@ export async function checkOwnership(service: InstalledService): Promise<void> {
     ...(hasServiceUnit(name) && !existsSync(paths.unit) ? [`the unit ${name}.service`] : []),
     ...(user !== null && user.comment !== userComment ? [`the user ${name}`] : []),
   ]
-  if (taken.length > 0)
+  if (taken.length > 0) {
     fail(
       `This host uses the name of the service for something else: ${taken.join(', ')}. Change the options name and group of serve`,
     )
+  }
 }
 
 /** @throws {CliError} the service could not start here, or its group would start with a policy that nobody has chosen */
 export async function checkCluster(service: InstalledService): Promise<void> {
   const { settings, data } = locateFiles(service)
-  if (/^\/(root|home)\//.test(realpathSync(process.execPath)))
+  if (/^\/(root|home)\//.test(realpathSync(process.execPath))) {
     fail(
       `The service may not read home directories, but this Node.js is ${process.execPath}. Install one for all users, or Quorate's Debian package, and run this command with it`,
     )
-  if (!existsSync(corosyncPaths.key))
+  }
+  if (!existsSync(corosyncPaths.key)) {
     fail('This host is not part of a cluster. Create one first, for example with "quorate cluster init"')
-  if (!runsCorosync())
+  }
+  if (!runsCorosync()) {
     fail('Corosync is stopped on this host. Run "systemctl start corosync", or "pcs cluster start"')
+  }
   const hasPolicy = /^\s*QUORATE_POLICY=/m.test(`${readIfExists(settings)}`)
-  if ((await readNodeList()).length === 2 && !hasPolicy && !existsSync(`${data}/storage`))
+  if ((await readNodeList()).length === 2 && !hasPolicy && !existsSync(`${data}/storage`)) {
     fail(
       `This cluster has two hosts, and a group keeps its first policy. So choose one, and write it into ${settings} on both. With QUORATE_POLICY=votequorum, one host continues alone, which needs Pacemaker's fencing. With QUORATE_POLICY=majority, the group stops if a host fails, until you add a third`,
     )
+  }
 }
 
 /**

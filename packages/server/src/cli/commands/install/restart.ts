@@ -38,13 +38,14 @@ export async function restartService(shell: Shell): Promise<Start> {
     if (state === 'active' && NRestarts === '0') return { state: 'ready' }
     const isQueued = state !== 'activating' && Boolean(Job)
     if (isQueued || state === undefined) continue
-    if (!step?.startsWith('start') || NRestarts !== '0')
+    if (!step?.startsWith('start') || NRestarts !== '0') {
       return { state: 'failed', reason: readLastError(name, startedMs) || 'The process has ended' }
+    }
     const missing = /^not primary \(bootstrap, missing nodes: (.*?)\)/.exec(text)?.[1]
     if (missing !== undefined) return { state: 'bootstrap', missing: missing.split(', ').map(Number) }
-    if (text === '' || /^(replaying|catching up|migrating|restoring)/.test(text))
+    if (text === '' || /^(replaying|catching up|migrating|restoring)/.test(text)) {
       progressMs = performance.now()
-    else if (performance.now() - progressMs > blockedMs) return { state: 'blocked', reason: text }
+    } else if (performance.now() - progressMs > blockedMs) return { state: 'blocked', reason: text }
     if (Date.now() - startedMs > 5_000) say(plain(`Waiting for the node: ${text || 'starting'}`))
   }
 }

@@ -34,14 +34,17 @@ export function backupCommand(cli: Command, shell: Shell): void {
     .option(...archiveOption)
     .addHelpText('after', backupNotes)
     .action(async (file, { storage, ...options }, self) => {
-      if (storage === undefined && (options.to ?? options.archive) !== undefined)
+      if (storage === undefined && (options.to ?? options.archive) !== undefined) {
         throw new UsageError(
           '--to and --archive need --storage: a running group gives only its current state.',
         )
-      if (storage !== undefined && self.getOptionValueSource('url') === 'cli')
+      }
+      if (storage !== undefined && self.getOptionValueSource('url') === 'cli') {
         throw new UsageError('Give either --url for a running group, or --storage for a stopped node.')
-      if (file === '-' && options.json)
+      }
+      if (file === '-' && options.json) {
         throw new UsageError('--json needs a file, because - prints the backup.')
+      }
       if (file === '-' && isatty(1)) throw new UsageError('A backup is binary. Redirect it, or name a file.')
       const { backUpGroup, backUpStorage } = await loadStorageActions()
       await (storage === undefined

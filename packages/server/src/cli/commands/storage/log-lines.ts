@@ -30,8 +30,9 @@ export function* logLines(stored: Stored, { json, from, to }: LogOptions): Gener
   const nodes = nodesOf(stored)
   const first = Math.max(from ?? 0, start.index + 1)
   const last = Math.min(to ?? Number.POSITIVE_INFINITY, endOf(stored).index)
-  if (first > last && (from ?? to) !== undefined)
+  if (first > last && (from ?? to) !== undefined) {
     throw new Error(`There is no such entry: ${rangeOf(stored)}`)
+  }
   for (let index = first; index <= last; index++) {
     const { body } = entries[index - start.index - 1] as Entry
     const committed = index <= record.commit
@@ -51,8 +52,9 @@ function rangeOf(stored: Stored): string {
 function nodesOf({ entries, record }: Stored): Nodes {
   const nodes = new Map<Incarnation, number>()
   const views = entries.map(({ body }) => body).filter((body) => body.type === 'view')
-  for (const { participants } of [...views, record.epoch])
+  for (const { participants } of [...views, record.epoch]) {
     for (const { incarnation, nodeid } of participants) nodes.set(incarnation, nodeid)
+  }
   return nodes
 }
 

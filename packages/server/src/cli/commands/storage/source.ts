@@ -64,8 +64,9 @@ async function chosen(
   { stored, archives }: Found,
   archive: number | undefined,
 ): Promise<Stored> {
-  if (archive === undefined)
+  if (archive === undefined) {
     return stored ?? bad(`${path} is a data directory to which no replica has written yet`)
+  }
   const all = await archives()
   return (
     all[archive - 1] ??

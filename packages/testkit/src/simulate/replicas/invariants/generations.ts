@@ -68,11 +68,12 @@ export class Generations {
   /** A second group may start only if nothing was committed in the first one. A forced round keeps the group. */
   #onlyGroup(nodeid: number, random: number): void {
     if (this.#group === random) return
-    if (this.#group !== 0 && this.hasCommits)
+    if (this.#group !== 0 && this.hasCommits) {
       throw new Violation(
         'I1',
         `node ${nodeid} has joined group ${random}, although group ${this.#group} has committed entries`,
       )
+    }
     this.#group = random
     // If the voters have lost their disks, the new group can have lower ballots than the one that never started.
     this.first.epochLogs = new EpochLogs(this.first.entries)

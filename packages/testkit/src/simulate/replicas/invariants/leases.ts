@@ -23,12 +23,14 @@ export class Leases {
   expired(key: string, nowMs: number): void {
     const earlyMs = (this.#held.get(key)?.earliestMs ?? nowMs) - nowMs
     this.#held.delete(key)
-    if (earlyMs > 0)
+    if (earlyMs > 0) {
       throw new Violation('I10', `the lease '${key}' has expired ${Math.ceil(earlyMs)} ms early`)
+    }
   }
 
   checkOverdue(nowMs: number): void {
-    for (const [key, { latestMs }] of this.#held)
+    for (const [key, { latestMs }] of this.#held) {
       if (nowMs > latestMs) throw new Violation('I10', `the lease '${key}' has not expired in time`)
+    }
   }
 }

@@ -37,16 +37,18 @@ export class CommittedEntries {
   commit(nodeid: number, index: Index, chain: Chain, epoch: Ballot): boolean {
     const known = this.#committed[index - 1]
     if (known?.chain === chain) return false
-    if (known !== undefined)
+    if (known !== undefined) {
       throw new Violation(
         'I1',
         `node ${nodeid} commits index ${index} in epoch ${describeBallot(epoch)}, but epoch ${describeBallot(known.epoch)} has committed other content there`,
       )
-    if (index !== this.last + 1)
+    }
+    if (index !== this.last + 1) {
       throw new Violation(
         'I1',
         `node ${nodeid} commits index ${index}, but the highest committed index was ${this.last}`,
       )
+    }
     this.#committed.push({ chain, epoch })
     return true
   }
@@ -148,10 +150,11 @@ export class StateDigests {
   compare(nodeid: number, index: Index, digest: number): void {
     const known = this.#digests.get(index)
     if (known === undefined) this.#digests.set(index, digest)
-    else if (known !== digest)
+    else if (known !== digest) {
       throw new Violation(
         'I3',
         `the state of node ${nodeid} at index ${index} differs from that of another replica`,
       )
+    }
   }
 }

@@ -29,8 +29,9 @@ export class Memory {
   #checkQueue(nodeid: number, joiner: Joiner, { queuedBytesMax }: ReplicaLimits): void {
     const { overflowed, queue, queuedBytes } = joiner
     if (overflowed) check(nodeid, 'queued proposals after an overflow', queue.length, 0)
-    else if (queuedBytes > (this.#queued.get(nodeid) ?? 0))
+    else if (queuedBytes > (this.#queued.get(nodeid) ?? 0)) {
       check(nodeid, 'queued proposals', queuedBytes, queuedBytesMax)
+    }
     this.#queued.set(nodeid, queuedBytes)
   }
 

@@ -13,14 +13,17 @@ export class Overrides {
   readonly #covered = new Map<string, ReadonlySet<string>>()
 
   stepped({ nodeid, before, state, outputs }: Step): void {
-    for (const output of outputs)
-      if (output.type === 'send' && output.message.type === 'install' && output.message.forced)
+    for (const output of outputs) {
+      if (output.type === 'send' && output.message.type === 'install' && output.message.forced) {
         this.#noteOrder(nodeid, state)
+      }
+    }
     if (before.group === state.group || before.group === null || state.group === null) return
     const from = keyOf(before.group.generation)
     const to = keyOf(state.group.generation)
-    if (!this.#coveredBy(to).has(from))
+    if (!this.#coveredBy(to).has(from)) {
       throw new Violation('I12', `node ${nodeid} has given up generation ${from} for ${to} without an order`)
+    }
   }
 
   #coveredBy(generation: string): ReadonlySet<string> {
@@ -35,11 +38,12 @@ export class Overrides {
     )
     const histories = [first, ...present].map((generation) => this.#coveredBy(generation))
     const covered = new Set(histories.flatMap((history) => [...history]))
-    if (force?.logOf === null && histories.every(({ size }) => size < covered.size))
+    if (force?.logOf === null && histories.every(({ size }) => size < covered.size)) {
       throw new Violation(
         'I12',
         `node ${nodeid} has chosen between siblings, although the order names no log`,
       )
+    }
     this.#covered.set(keyOf(ballot), covered.add(keyOf(ballot)))
   }
 }

@@ -34,16 +34,18 @@ export class Ballots {
   adopted(nodeid: number, ballot: Ballot, index: Index, chain: Chain | undefined): void {
     const key = keyOf(ballot)
     const known = this.#bases.get(key)
-    if (known !== undefined && known.index !== index)
+    if (known !== undefined && known.index !== index) {
       throw new Violation(
         'I4',
         `epoch ${describeBallot(ballot)} has two bases: ${known.index}, and ${index} at node ${nodeid}`,
       )
-    if (known?.chain !== undefined && chain !== undefined && known.chain !== chain)
+    }
+    if (known?.chain !== undefined && chain !== undefined && known.chain !== chain) {
       throw new Violation(
         'I4',
         `epoch ${describeBallot(ballot)} has two logs up to its base ${index}, one of them at node ${nodeid}`,
       )
+    }
     this.#bases.set(key, { index, chain: known?.chain ?? chain })
   }
 
@@ -108,8 +110,9 @@ export class AckBounds {
   /** Called after the delivery of a message from `voter` that can contain an ack. */
   counted(nodeid: number, { active, installed }: State, voter: number): void {
     const ack = active ? installed?.acks.get(voter) : undefined
-    if (ack !== undefined && installed !== null)
+    if (ack !== undefined && installed !== null) {
       this.#count(nodeid, voter, installed.install.ballot, ack.index)
+    }
   }
 
   /** Called when an epoch is adopted. Acks that arrived earlier count from now on. */
@@ -122,11 +125,12 @@ export class AckBounds {
     if (index <= (this.#counted.get(key) ?? 0)) return
     this.#counted.set(key, index)
     const possible = this.#possible.get(key)
-    if (possible !== undefined && possible < index)
+    if (possible !== undefined && possible < index) {
       throw new Violation(
         'R7.5',
         `node ${nodeid} counts ack ${index} of node ${voter} in epoch ${describeBallot(epoch)}, but the voter's PROMISE said that at most ${possible} can be counted`,
       )
+    }
   }
 
   #notePromises(nodeid: number, state: State, outputs: readonly Output[]): void {
@@ -137,12 +141,13 @@ export class AckBounds {
       const key = `${keyOf(epoch.ballot)}/${nodeid}`
       this.#possible.set(key, possible)
       const counted = this.#counted.get(key) ?? 0
-      if (counted > possible)
+      if (counted > possible) {
         throw new Violation(
           'R7.5',
           `node ${nodeid} promises that its acks in epoch ${describeBallot(epoch.ballot)} were counted ` +
             `at most up to ${possible}, but they were counted up to ${counted}`,
         )
+      }
     }
   }
 }

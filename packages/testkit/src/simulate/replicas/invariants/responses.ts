@@ -27,11 +27,12 @@ export class AppliedCommands {
     const key = keyOf(name)
     const known = this.#commands.get(key)?.index
     if (known === undefined) this.#record(name, index)
-    else if (known !== index)
+    else if (known !== index) {
       throw new Violation(
         'I5',
         `command ${key} was applied at index ${known}, but node ${nodeid} applies it at index ${index}`,
       )
+    }
   }
 
   /** Returns the index at which the command was applied, or `undefined` if no replica has applied it yet. */
@@ -43,11 +44,12 @@ export class AppliedCommands {
   onResponse(name: CommandName, index: Index): void {
     const key = keyOf(name)
     const known = this.#responses.get(key) ?? this.#commands.get(key)?.index
-    if (known !== undefined && known !== index)
+    if (known !== undefined && known !== index) {
       throw new Violation(
         'I5',
         `command ${key} was applied at index ${known}, but its origin received the index ${index}`,
       )
+    }
     this.#responses.set(key, index)
   }
 
@@ -55,11 +57,12 @@ export class AppliedCommands {
     const { origin, place } = name
     const key = keyOf(name)
     const last = this.#lastPlace.get(origin) ?? 0
-    if (place < last)
+    if (place < last) {
       throw new Violation(
         'I5',
         `command ${key} is applied at index ${index}, after the later command ${origin}.${last}`,
       )
+    }
     this.#commands.set(key, { name, index })
     this.#lastPlace.set(origin, place)
   }
@@ -91,11 +94,12 @@ export class RealTime {
 
   confirm(nodeid: number, { what, index, invokedAt, returnedAt }: Confirmation): void {
     const after = this.#at(invokedAt)
-    if (what === 'write' ? index <= after : index < after)
+    if (what === 'write' ? index <= after : index < after) {
       throw new Violation(
         'I6',
         `a ${what} at node ${nodeid} was ordered at index ${index}, although index ${after} was confirmed before it started`,
       )
+    }
     this.#rise(returnedAt, index)
   }
 
